@@ -67,6 +67,9 @@ public sealed partial record NodeStatus
 
     internal MemberTrouble Trouble { get; init; }
 
+    /// <summary>Whether the node has no leader, or cannot follow it. Its watches then fall behind.</summary>
+    internal bool IsCutOff => Leader.IsNone || (Trouble != MemberTrouble.None && Leader != Self.Id);
+
     /// <summary>How many more voters may fail.</summary>
     internal int SpareVoters { get; init; }
 

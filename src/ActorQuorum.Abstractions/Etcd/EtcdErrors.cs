@@ -10,6 +10,7 @@ internal static class EtcdErrors
     public const string IndexDamaged = "the key index on this member's disk is damaged";
 
     public const string Compacted = "etcdserver: mvcc: required revision has been compacted";
+    public const string NoLeader = "etcdserver: no leader";
     public const string Denied = "etcdserver: permission denied";
     public const string LoginFailed = "etcdserver: authentication failed, invalid user ID or password";
     public const string TooManyRequests = "etcdserver: too many requests";

@@ -106,7 +106,7 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 
         void EndWithoutLeader()
         {
-            if (node.Status.Leader.IsNone) ended.Cancel();
+            if (node.Status.IsCutOff) ended.Cancel();
         }
     }
 }

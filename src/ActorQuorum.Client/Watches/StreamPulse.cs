@@ -1,4 +1,5 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 
 namespace ActorQuorum.Client.Watches;
@@ -7,18 +8,17 @@ namespace ActorQuorum.Client.Watches;
 /// Decides when a stream of watches sends a ping, and when its node counts as silent. The pings also keep a proxy from cutting a quiet
 /// stream. It counts ticks instead of time, so that a pause of this process does not count against the node.
 /// </summary>
-internal sealed class StreamPulse
+internal sealed class StreamPulse(WatchKind kind = WatchKind.Ordinary)
 {
-    private const int TicksPerPing = 2;
-    private const int MinPatience = 5;
-    private const int MaxPatience = 320;
+    private const int TicksForPong = 3;
+    private const int MaxDoublings = 6;
 
     /// <summary>More than pings and their answers take in one tick.</summary>
     private const int MinProgressBytes = 4 << 10;
 
     private long _askedAtRevision;
     private bool _wantsProgress;
-    private int _patience = MinPatience;
+    private int _doublings;
     private long _bytes;
     private long _responses;
     private int _quietTicks;
@@ -37,7 +37,10 @@ internal sealed class StreamPulse
         CreateRequest = new() { Key = ByteString.CopyFrom(1), RangeEnd = ByteString.CopyFrom(1), StartRevision = -1 },
     };
 
-    public bool IsSilent => _quietTicks >= (_hasHeard ? _patience : MinPatience);
+    public bool IsSilent => _quietTicks >= (TicksPerPing + TicksForPong) << (_hasHeard ? _doublings : 0);
+
+    /// <summary>A local copy must be quicker, because its node may have been behind for a while before it fell silent.</summary>
+    private int TicksPerPing => kind == WatchKind.Unbroken ? 1 : 2;
 
     /// <summary>If bytes arrive that belong to no whole response, a large one is on its way, and the node is not silent.</summary>
     /// <param name="bytes">The bytes that the channel has received so far.</param>
@@ -71,19 +74,22 @@ internal sealed class StreamPulse
 
     public bool TryAskForProgress() => Interlocked.Exchange(ref _wantsProgress, false);
 
+    /// <summary>This node gets no changes, so its answer does not end the silence.</summary>
+    public void OnPongWithoutLeader() => _awaitsPong = false;
+
     public void OnResponse(bool isPong)
     {
         _quietTicks = 0;
         _hasHeard = true;
         if (!isPong) return;
         _awaitsPong = false;
-        _patience = MinPatience;
+        _doublings = 0;
     }
 
     /// <summary>A node that fell silent may have been reading a huge response. The next attempt gets more time, until a pong.</summary>
-    public void OnEnded(bool resumes)
+    public void OnEnded()
     {
-        if (resumes && IsSilent && _hasHeard) _patience = Math.Min(2 * _patience, MaxPatience);
+        if (kind != WatchKind.Unbroken && IsSilent && _hasHeard) _doublings = Math.Min(_doublings + 1, MaxDoublings);
         _quietTicks = _ticksSincePing = 0;
         _awaitsPong = _hasHeard = false;
     }

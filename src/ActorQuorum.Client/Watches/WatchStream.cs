@@ -32,7 +32,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
 
     private readonly ChangeSignal _hasRequests = new();
     private readonly ChangeSignal _hasCaughtUp = new();
-    private readonly StreamPulse _pulse = new();
+    private readonly StreamPulse _pulse = new(kind);
     private bool _isRunning;
 
     /// <summary>The watch with fragments whose reader the stream waits for, or null.</summary>
@@ -249,6 +249,12 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private bool TryHandle(Endpoint endpoint, WatchResponse response)
     {
         var id = _atNode.OnResponse(response);
+        if (id == NodeWatches.PingId && response.CancelReason == EtcdErrors.NoLeader)
+        {
+            _pulse.OnPongWithoutLeader();
+            return true;
+        }
+
         _pulse.OnResponse(isPong: id == NodeWatches.PingId);
         if (response.Events.Count > 0) buffers.EventResponses++;
         if (response.Created && _atNode.Unconfirmed == MaxUnconfirmed / 2) _hasRequests.Set();
@@ -313,7 +319,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     {
         _awaited = null;
         _atNode.Clear();
-        _pulse.OnEnded(resumes: kind != WatchKind.Unbroken);
+        _pulse.OnEnded();
         if (error is ObjectDisposedException)
         {
             FailAll(_ => new ObjectDisposedException(nameof(QuorumClient)));

@@ -21,14 +21,11 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
     private bool HasWithdrawn => IServedNode.Of(node)?.View?.Withdrawal is not null;
 
     /// <summary>Whether the request must fail because there is no leader.</summary>
-    public bool ShouldReject(ClientCall call) => RequiresLeader(call) && IsCutOff(node.Status) && !HasWithdrawn;
+    public bool ShouldReject(ClientCall call) => RequiresLeader(call) && node.Status.IsCutOff && !HasWithdrawn;
 
     /// <summary>Cancels a stream when its client requires a leader and the node has none for three seconds.</summary>
     /// <returns>A handle that stops the monitoring when disposed, or null if the client does not require a leader.</returns>
     public IAsyncDisposable? Supervise(ClientCall stream) => RequiresLeader(stream) ? new Supervision(node, time, stream) : null;
-
-    private static bool IsCutOff(NodeStatus status) =>
-        status.Leader.IsNone || (status.Trouble != MemberTrouble.None && status.Leader != status.Self.Id);
 
     private static bool RequiresLeader(ClientCall call) => call.GetHeader(Header).Count > 0 || call.GetHeader(GatewayHeader).Count > 0;
 
@@ -60,7 +57,7 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
 
         private void Check()
         {
-            _checksWithoutLeader = IsCutOff(_node.Status) ? _checksWithoutLeader + 1 : 0;
+            _checksWithoutLeader = _node.Status.IsCutOff ? _checksWithoutLeader + 1 : 0;
             if (_checksWithoutLeader >= MaxChecksWithoutLeader)
             {
                 _stream.HasLostLeader = true;

@@ -159,6 +159,8 @@ internal sealed class WatchStream : IDisposable
 
     private string? Validate(WatchCreateRequest request, KeyInterval keys)
     {
+        // Such a request is the ping of our own client.
+        if (request.StartRevision < 0 && request.Key == request.RangeEnd && _node.Status.IsCutOff) return EtcdErrors.NoLeader;
         if (request.StartRevision < 0) return Refusal.Compacted.Error;
         if (_getAccessError(keys) is { } reason) return reason;
         if (_watches.Count >= _options.MaxWatches) return ErrorTable.TooManyRequests.Detail;
