@@ -104,6 +104,7 @@ internal sealed class ClientRun
         var together = Rush(contenders, wait);
         if (alone == 0 || 2 * together < alone)
             throw new GuaranteeViolationException("FreeLocksAreTaken", $"one caller wins {alone} times, and {contenders} win {together}");
+        _services[0].Program.Run(_ => LockWorkload.TryBesideRefusedAsync(_services[0].Service));
         foreach (var (program, service) in _services) program.Run(async _ => _locks.Start(service));
         for (var i = 0; i < Faults; i++)
         {

@@ -35,12 +35,14 @@ internal sealed record Change(SyntaxNode Node, string Effect)
     private ProjectCompiler Compiler => ProjectCompiler.ForProject(string.Join('/', Path.Split('/').Take(2)));
 
     /// <summary>Each possible change has the same chance. One that does not compile, or overlaps another, is passed over.</summary>
+    /// <remarks>The variable CHANGE_NAMES can have a pattern, to try the changes of one file, or a survivor again.</remarks>
     public static List<Change> Draw(int seed, int count)
     {
+        var pattern = new Regex(Environment.GetEnvironmentVariable("CHANGE_NAMES") ?? "");
         Change[] all =
         [
             .. GuardedCode.Files.Keys.SelectMany(path => GuardedCode.Parse(path).DescendantNodes(node => !GuardedCode.IsCheck(node)))
-                .SelectMany(Find),
+                .SelectMany(Find).Where(change => pattern.IsMatch($"{change}")),
         ];
         new Random(seed).Shuffle(all);
         List<Change> drawn = [];

@@ -19,7 +19,7 @@ internal sealed class ChangeTrial(int seed, int count, TimeSpan timePerChange)
     public async Task<bool> RunAsync()
     {
         var program = ProgramCopy.Create(_folder);
-        var changes = Change.Draw(seed, count);
+        var changes = Change.Draw(seed, Math.Min(count, SearchProcess.MaxChanges));
         foreach (var (name, bytes) in Change.Compile(changes)) await File.WriteAllBytesAsync(Path.Combine(_folder, $"{name}.dll"), bytes);
         await ForEachAsync(program, Search.Standard, ControlAsync);
         await ForEachAsync(program, changes.Index(), async (process, change) =>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using ActorQuorum.Searches;
 
-const int Changes = 60;
+const string Changes = "60";
 
 // New seeds of every kind take about an eighth of the standard set's time.
 const int StandardSeedsPerNew = 8;
@@ -11,12 +11,10 @@ var hasPassed = args switch
     ["reach"] => Reach.Measure(),
     ["reach", var path] => Reach.Report(path),
     _ when !args.Skip(1).All(text => uint.TryParse(text, out _)) || args is [_, _, "0"] => Explain(),
-    ["changes", var seed, var seconds] => await new ChangeTrial((int)Parse(seed), Changes, TimeSpan.FromSeconds(Parse(seconds))).RunAsync(),
-    ["serve"] => SearchProcess.Serve(),
-
-    // Some new seeds of the storm meet a fault that is known, and not fixed (docs/internals/proof.md).
-    ["new", var first] => Run(Search.Runs.Where(runs => runs.Kind != "storm")
-        .SelectMany(runs => Search.ForSeeds(runs.Kind, Parse(first), 1 + (runs.Seeds / StandardSeedsPerNew)))),
+    ["changes", var seed, var seconds, .. { Length: <= 1 } count] =>
+        await new ChangeTrial((int)Parse(seed), (int)Parse(count.FirstOrDefault(Changes)), TimeSpan.FromSeconds(Parse(seconds))).RunAsync(),
+    ["serve"] => SearchProcess.Serve(),    ["new", var first] =>
+        Run(Search.Runs.SelectMany(runs => Search.ForSeeds(runs.Kind, Parse(first), 1 + (runs.Seeds / StandardSeedsPerNew)))),
     [var kind, var first, .. { Length: <= 1 } count] when Search.Runs.Any(runs => runs.Kind == kind) =>
         Run(Search.ForSeeds(kind, Parse(first), (int)Parse(count.FirstOrDefault("1")))),
     _ => Explain(),
@@ -39,9 +37,10 @@ static bool Explain()
 {
     Console.Error.WriteLine($"""
         KIND SEED [COUNT]     runs seeds of one kind: {string.Join(", ", Search.Runs.Select(runs => runs.Kind))}
-        new SEED              runs a few seeds of every kind but storm
+        new SEED              runs a few seeds of every kind
         reach [FILE]          measures the branches that the standard searches run, or reads them from coverlet's file
-        changes SEED SECONDS  draws {Changes} changes of the code, and searches for each one for at most this time
+        changes SEED SECONDS  draws {Changes} changes of the code, and searches for each one for at most this time.
+                              A third number draws that many instead
         """);
     return false;
 }

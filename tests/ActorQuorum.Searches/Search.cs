@@ -8,6 +8,8 @@ using ActorQuorum.Proofs;
 using ActorQuorum.Proofs.JournalClusters;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Searches.Models;
+using ActorQuorum.Searches.Releases;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Searches;
@@ -44,6 +46,10 @@ internal sealed record Search(string Kind, string Name, Action Run)
         ("damage", 4, seed => new DamageSearch().Damage_is_never_taken_for_data((int)seed)),
         ("journal", 48, seed => new JournalSearch().The_journal_equals_its_model((int)seed).GetAwaiter().GetResult()),
         ("losses", 6, seed => new JournalLossSearch().Lost_keys_and_wrong_files_give_no_wrong_state((int)seed).GetAwaiter().GetResult()),
+        ("restores", 8, seed => new JournalRestoreSearch().A_restore_loses_only_what_its_backup_lacks((int)seed).GetAwaiter().GetResult()),
+        ("locks", 8, LockSearch.Run),
+        ("session", 16, seed => new SessionSearch(seed).Run()),
+        ("release", 12, seed => new ReleaseSearch((int)seed).Run()),
     ];
 
     /// <summary>The searches whose reach is measured, and which run on the random changes.</summary>

@@ -55,6 +55,7 @@ public sealed partial class SimulatedCluster
         _invariants = new(_simulation, _nodes);
         Network = new(_simulation, _invariants.Coverage)
         {
+            Delivered = _invariants.Renewals.OnDelivered,
             EncodesMessages = new SplitMix64(seed ^ 0xE4C0_DE55).Below(SeedsPerEncoding) == 0,
             IsCommitted = _invariants.Writes.IsCommitted,
         };

@@ -37,6 +37,17 @@ internal sealed class LockWorkload(LockKind kind)
         }
     }
 
+    /// <summary>A try that is refused must not be in the way of one that has a place.</summary>
+    public static async Task TryBesideRefusedAsync(Service service)
+    {
+        await using var locks = new QuorumLocks(service.Store);
+        await locks.AcquireReadAsync("read");
+        var writers = Task.WhenAll(Enumerable.Range(0, 4).Select(_ => locks.TryAcquireAsync("read")));
+        var readers = await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => locks.TryAcquireReadAsync("read")));
+        await writers;
+        service.Check(!readers.Contains(null), "FreeLocksAreTaken", "a reader is refused beside readers");
+    }
+
     private static async Task KeepAsync(Service service)
     {
         while (true)

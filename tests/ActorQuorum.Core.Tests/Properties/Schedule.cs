@@ -77,7 +77,7 @@ internal sealed partial class Schedule
             case < 870: ReportOrSync(node); break;
             case < 890: WriteOnly(node); break;
             case < 940: Leader().Propose(++_requestId); break;
-            case < 970: Read(node.Role == Role.Leader ? node : Leader()); break;
+            case < 970: Read(node.Role == Role.Leader ? node : Leader(), choice); break;
             case < 976: node.Restart(isCopy: choice / 16 % 4 == 0 && !_changesMembers && CanLoseDisk(node)); break;
             case < 979: Wipe(node); break;
             case < 983: node.Turn(HandOver.Instance); break;
@@ -143,10 +143,15 @@ internal sealed partial class Schedule
 
     private CoreNode Leader() => _cluster.Nodes.Where(n => n.Role == Role.Leader).MaxBy(n => n.Term) ?? _cluster.Nodes[0];
 
-    private void Read(CoreNode node)
+    private void Read(CoreNode node, int choice)
     {
         Invariants.ReadBegins(++_requestId);
-        node.Read(_requestId);
+
+        // A follower can forward a read to a node that has lost its leadership.
+        var sender = _cluster.Nodes[choice / 16 % _cluster.Nodes.Count];
+        var isWitnessed = sender != node && sender.Core.CanWitness;
+        node.Turn(new Read(_requestId) { Witness = isWitnessed ? new(sender.Id, sender.Options.Incarnation, sender.Term) : null });
+        if (sender.Term != node.Term) node.Reads.ShouldNotContain(read => read.RequestIds.Contains(_requestId));
     }
 
     /// <summary>

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Formats.Tar;
-using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.EndToEnd.Tests.Releases;
@@ -30,9 +30,9 @@ internal sealed record Release(string Commit, string Command, int Level)
     public async Task ExtractAsync(string folder, params IEnumerable<string> paths)
     {
         var archive = Path.Combine(folder, "release.tar");
-        var git = await CliProcess.RunAsync(
-            CliProcess.StartProgram("git", ["-C", Repository.Root, "archive", "--output", archive, Commit, .. paths]));
-        git.ExitCode.ShouldBe(0, $"Commit {Commit} cannot be read. In a shallow clone, run: git fetch --unshallow. {git}");
+        await RunAsync(
+            $"Commit {Commit} cannot be read. In a shallow clone, run: git fetch --unshallow.",
+            "git", ["-C", Repository.Root, "archive", "--output", archive, Commit, .. paths]);
         await TarFile.ExtractToDirectoryAsync(archive, folder, overwriteFiles: true);
         File.Delete(archive);
     }
@@ -42,6 +42,17 @@ internal sealed record Release(string Commit, string Command, int Level)
 
     /// <summary>Builds a sample with the libraries of this release, and returns its library.</summary>
     public Task<string> BuildSampleAsync(string name) => BuildOnceAsync($"samples/{name}", name, $"{Commit}-{name}");
+
+    private static async Task RunAsync(string problem, string program, params string[] arguments)
+    {
+        using var process = Process.Start(
+            new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        using var limit = new CancellationTokenSource(s_buildTimeout);
+        await using var killer = limit.Token.Register(() => process.Kill(entireProcessTree: true));
+        var output = await Task.WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
+        await process.WaitForExitAsync();
+        process.ExitCode.ShouldBe(0, $"{problem} {string.Concat(output)}");
+    }
 
     private Task<string> BuildOnceAsync(string project, string program, string folder) =>
         s_builds.GetOrAdd(folder, _ => new(() => BuildIfMissingAsync(project, program, folder))).Value;
@@ -60,13 +71,17 @@ internal sealed record Release(string Commit, string Command, int Level)
 
             // A security advisory about one of its packages must not keep an old release from building. Only the
             // program is needed, so the build skips analyzers, documentation and symbols.
-            await using var build = CliProcess.StartProgram(
-                "dotnet", "build", Path.Combine(source.FullName, project), "-c", "Release", "-o", $"{output}.tmp",
+            var unfinished = $"{output}.{source.Name}";
+            await RunAsync(
+                $"Commit {Commit} cannot be built.",
+                "dotnet", "build", Path.Combine(source.FullName, project), "-c", "Release", "-o", unfinished,
                 "-nodeReuse:false", "-m:1", "-p:RunAnalyzers=false", "-p:NuGetAudit=false", "-p:TreatWarningsAsErrors=false",
                 "-p:EnforceCodeStyleInBuild=false", "-p:GenerateDocumentationFile=false", "-p:ProduceReferenceAssembly=false",
                 "-p:DebugType=none", "-p:DebugSymbols=false", "-p:EmbedAllSources=false", "-p:EmbedUntrackedSources=false");
-            (await build.WaitForExitAsync(s_buildTimeout)).ShouldBe(0, build.ToString());
-            Directory.Move($"{output}.tmp", output);
+
+            // Another process may have built it meanwhile.
+            if (File.Exists(library)) Directory.Delete(unfinished, recursive: true);
+            else Directory.Move(unfinished, output);
             return library;
         }
         finally

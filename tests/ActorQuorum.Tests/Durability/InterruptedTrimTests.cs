@@ -89,7 +89,16 @@ public sealed class InterruptedTrimTests
     private static int TrimAndRecover(LogRig rig, WriteAheadLog log)
     {
         var image = rig.Disk.Image().ToDictionary();
+        var isDeleteUnflushed = false;
+        rig.Disk.LosesPowerAt = call =>
+        {
+            var isDelete = call.StartsWith("delete", StringComparison.Ordinal);
+            (isDelete && isDeleteUnflushed).ShouldBeFalse("a file system may keep only the later delete, which leaves a hole");
+            isDeleteUnflushed = isDelete || (isDeleteUnflushed && !call.StartsWith("flush the directory", StringComparison.Ordinal));
+            return false;
+        };
         log.TakeTrimJob()?.Invoke();
+        rig.Disk.CancelFaults();
         var deleted = image.Keys.Except(rig.Disk.Image().Keys).Order(StringComparer.Ordinal).ToList();
         foreach (var path in deleted)
         {

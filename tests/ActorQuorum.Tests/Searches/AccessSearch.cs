@@ -20,6 +20,7 @@ public sealed class AccessSearch
     private readonly Dictionary<string, Dictionary<(string Key, string End), KeyAccess>> _roles = [];
     private readonly List<Login> _logins = [];
     private readonly ManualTime _time = new();
+    private readonly List<(long Index, ReadOnlyMemory<byte> Command)> _log = [];
     private AuthTokens _tokens = null!;
     private Random _random = null!;
     private bool _isEnabled;
@@ -33,6 +34,7 @@ public sealed class AccessSearch
         _random = new(seed);
         _tokens = new(_time) { MaxAge = seed % 2 == 0 ? null : TimeSpan.FromMinutes(8) };
         _rig.Store.RaiseLevel(1, FeatureLevel.Current);
+        _log.Add((1, LeaseRequests.Grant(1, 60, Caller.Process)));
         for (var step = 0; step < 2000; step++)
         {
             Change();
@@ -42,6 +44,13 @@ public sealed class AccessSearch
             for (var i = 0; i < 4; i++) Send(login);
             if (_isEnabled && _logins.Count > 0) CheckToken(_random.Pick(_logins[^Math.Min(_logins.Count, 30)..]));
         }
+    }
+
+    internal static List<(long Index, ReadOnlyMemory<byte> Command)> DrawLog(int seed)
+    {
+        var search = new AccessSearch();
+        search.Only_permitted_requests_are_served(seed);
+        return search._log;
     }
 
     /// <summary>Returns the letters of a range, and a key between each two.</summary>
@@ -99,6 +108,7 @@ public sealed class AccessSearch
     {
         var change = AuthRig.Parse(line);
         change.Secret = ByteString.CopyFromUtf8($"{_random.Next()}");
+        _log.Add((1, Command.Encode(CommandKind.Auth, change, Caller.Process)));
         _rig.Apply(change, Caller.Process).IsSuccess.ShouldBe(isValid, line);
         return isValid;
     }
@@ -129,6 +139,7 @@ public sealed class AccessSearch
         var (kind, request) = DrawRequest(needs);
         var caller = login?.Caller ?? default;
         var command = Command.Encode(kind, request, caller);
+        _log.Add((1, command));
         var isQuery = kind is CommandKind.Range or CommandKind.LeaseKeys or CommandKind.Leases or CommandKind.LeaseAccess;
         var view = _rig.Store.View;
         var result = isQuery ? view.Query(command) : _rig.Store.Apply(1, command);

@@ -37,16 +37,31 @@ public sealed class CommandSearch
     [InlineData(2)]
     public void Members_agree_and_each_command_does_what_it_says(int seed)
     {
-        _random = new(seed);
-        _pair = new(_random);
-        Action[] rare = [ChangeLeases, ChangeLeases, RaiseAlarm, SkipRevisions, GiveUp, Compact, Forget, Hash, _pair.DoUpkeep, Watch];
-        for (var step = 0; step < 600; step++)
-            (_random.OneIn(3) ? _random.Pick(rare) : _random.Pick<Action>(Put, Put, Put, PutAll, Repeat, Commit))();
+        Run(seed);
 
         // An alarm would hide the later commands.
         foreach (var command in _sent.OrderBy(command => command.Span[1] is (byte)CommandKind.Alarm or (byte)CommandKind.ClusterAlarm))
             _pair.SendGarbled(command);
         _pair.DoUpkeep();
+    }
+
+    internal static List<(long Index, ReadOnlyMemory<byte> Command)> DrawLog(int seed)
+    {
+        var search = new CommandSearch();
+        search.Run(seed);
+        return search._pair.Log;
+    }
+
+    private void Run(int seed)
+    {
+        _random = new(seed);
+        _pair = new(_random);
+        Action[] rare = [ChangeLeases, ChangeLeases, RaiseAlarm, SkipRevisions, GiveUp, Compact, Forget, Hash, _pair.DoUpkeep, Watch];
+        for (var step = 0; step < 600; step++)
+        {
+            (_random.OneIn(3) ? _random.Pick(rare) : _random.Pick<Action>(Put, Put, Put, PutAll, Repeat, Commit))();
+            _pair.ReadSameRanges();
+        }
     }
 
     private string DrawKey() => _random.Pick("a", "b/", "-", "c d=", new('k', 210)) + _random.Next(12);

@@ -79,6 +79,10 @@ internal sealed class JournalReaders(Random random, PluginProcess program, IdMod
     private async Task CheckForeignOffsetAsync(SlicedQueries queries, FoundEvent found)
     {
         var position = JournalPosition.Parse(found.OffsetText)!;
+        var (first, last) = (random.Next(2 * SliceRange.Count), random.Next(2 * SliceRange.Count));
+        var (moves, offset) = (random.Pick("1", "1", "", "-1", "4294967296"), random.Pick("7", "7", "", "x", "7:7"));
+        var isValid = first <= last && last < SliceRange.Count && moves == "1" && offset == "7";
+        (JournalPosition.Parse($"{first}-{last}:{moves}:5,{offset}") is not null).ShouldBe(isValid);
         var withOtherMark = Enumerable.Range(0, 62).Select(bit => found.Offset | (1L << bit))
             .FirstOrDefault(offset => Epoch.GetMark(offset) != Epoch.GetMark(found.Offset) && Epoch.GetMark(offset) > Epoch.Revisions);
         var foreign = random.Pick(position with { PassedMoves = 99 }, position.With(9, 1), position.With(found.Cluster, withOtherMark));

@@ -59,6 +59,13 @@ public sealed class JournalSearch : ActorsRig
         _clusters.ForEach(ReplayGarbled);
     }
 
+    internal static async Task<List<(long Index, ReadOnlyMemory<byte> Command)>> DrawLogAsync(int seed)
+    {
+        var search = new JournalSearch();
+        await search.The_journal_equals_its_model(seed);
+        return [.. search.Rig[search._random.Pick(search._clusters)].Log.Select((command, index) => (index + 2L, command))];
+    }
+
     private void ReplayGarbled(string cluster)
     {
         var pair = new StorePair(_random);
@@ -96,7 +103,7 @@ public sealed class JournalSearch : ActorsRig
     private async Task PersistAsync(IdModel id, Incarnation actor)
     {
         var writer = $"writer {_ticks}";
-        var events = Enumerable.Range(1, 1 + _random.Next(3)).Select(Draw).ToArray();
+        var events = Enumerable.Range(1, 1 + _random.Next(_random.OneIn(100) ? 120 : 3)).Select(Draw).ToArray();
         var write = new RecordWrite(id.Name, actor.Head, default);
         write.Add(events, sizeBytes: 0);
         await actor.WriteAsync(_program.Writer, write);

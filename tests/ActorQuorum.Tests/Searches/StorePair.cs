@@ -1,9 +1,11 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.StateMachine;
+using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Tests.Searches;
@@ -24,6 +26,9 @@ internal sealed class StorePair
 
     public ValueRig Disk { get; }
 
+    /// <summary>The commands and the queries so far.</summary>
+    public List<(long Index, ReadOnlyMemory<byte> Command)> Log { get; } = [];
+
     /// <summary>Both must give the same answer, and a refused command must change no key.</summary>
     public CommandResult Apply(ReadOnlyMemory<byte> command)
     {
@@ -35,6 +40,23 @@ internal sealed class StorePair
     }
 
     public CommandResult Query(ReadOnlyMemory<byte> query) => Compare(Disk.Store.View.Query(query), Memory.View.Query(query), query);
+
+    /// <summary>An index remembers what it has found in a range. So a few ranges are read again and again, in all ways.</summary>
+    public void ReadSameRanges()
+    {
+        var start = _random.Pick("-", "a", "a1", "b/", "b/1", "c", "k");
+        Query(Command.Encode(CommandKind.Range, new RangeRequest
+        {
+            Key = Txns.Bytes(start), RangeEnd = Txns.Bytes(_random.OneIn(5) ? Txns.ToTheEnd : $"{start}~"),
+            Revision = DrawRevision(2), Limit = _random.Next(3), CountOnly = _random.OneIn(4), KeysOnly = _random.OneIn(4),
+            SortOrder = (RangeRequest.Types.SortOrder)_random.Pick(0, 0, 1, 2),
+            SortTarget = (RangeRequest.Types.SortTarget)_random.Pick(0, _random.Next(5)),
+            MinModRevision = DrawRevision(10), MaxModRevision = DrawRevision(10),
+            MinCreateRevision = DrawRevision(10), MaxCreateRevision = DrawRevision(10),
+        }));
+
+        long DrawRevision(int oneIn) => _random.OneIn(oneIn) ? _random.NextInt64(Memory.Compacted, Memory.Revision + 1) : 0;
+    }
 
     /// <summary>Any client can send these bytes. An exception would stop all members.</summary>
     public void SendGarbled(ReadOnlyMemory<byte> command)
@@ -65,8 +87,9 @@ internal sealed class StorePair
         Disk.Store.View.Writes.ShouldBe(Memory.View.Writes);
     }
 
-    private static CommandResult Compare(CommandResult disk, CommandResult memory, ReadOnlyMemory<byte> request)
+    private CommandResult Compare(CommandResult disk, CommandResult memory, ReadOnlyMemory<byte> request)
     {
+        Log.Add((Disk.Index, request));
         if ((disk.Error, disk.Revision) == (memory.Error, memory.Revision) && disk.Payload.Span.SequenceEqual(memory.Payload.Span))
             return memory;
         throw new InvalidOperationException($"The members answer {disk} and {memory} to {Convert.ToHexString(request.Span)}.");

@@ -120,7 +120,6 @@ internal sealed class InvariantSet
     public void Sent(SimulatedNode node, PeerMessage message)
     {
         _requestNumbers.Sent(node, message);
-        Renewals.OnSent(node);
         if (message is SnapshotChunk { Offset: 0 } && node.Snapshot?.References is not null) Coverage.Values.ExpandedTransfers++;
         if (message is not Consensus(var raft)) return;
         foreach (var invariant in _all) invariant.Sent(node, raft);

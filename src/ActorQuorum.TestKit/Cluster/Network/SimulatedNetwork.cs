@@ -50,6 +50,9 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// <summary>A member whose links carry only so many bytes per second in each direction, or null.</summary>
     public (MemberId Member, long BytesPerSecond)? SlowMember { get; set; }
 
+    /// <summary>Gets the link of each message that arrives, and the time at which it was sent.</summary>
+    public Action<(MemberId From, MemberId To), TimeSpan>? Delivered { get; init; }
+
     public RunRecorder? Recorder { get; set; }
 
     public void Connect(NetworkEndpoint endpoint) => _endpoints[endpoint.Identity.Self] = endpoint;
@@ -176,6 +179,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         var sent = Recorder?.Sent(link.From, link.To, message, delay);
         var from = _endpoints[link.From].Name;
         var header = _endpoints[link.From].HeaderTo(link.To);
+        var sentAt = simulation.Now;
         receiver.Process.After(delay, () =>
         {
             var isLost = IsCut(link.From, link.To) || !receiver.IsPeer(link.From) || !receiver.AcceptsRelease(header);
@@ -183,6 +187,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
             Subscriptions.OnMessage(from, receiver.Name, message, isLost);
             if (isLost) return;
             receiver.Process.Trace(TraceKind.Delivery, _endpoints.TryGetValue(link.From, out var sender) ? sender.Number : 0);
+            Delivered?.Invoke(link, sentAt);
             receiver.Deliver(link.From, message);
         });
     }

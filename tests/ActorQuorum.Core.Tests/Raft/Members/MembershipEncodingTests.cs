@@ -106,9 +106,13 @@ public sealed class MembershipEncodingTests
             foreach (var bytes in all)
             {
                 for (var flips = random.Below(4); flips >= 0; flips--) bytes[random.Below(bytes.Length)] = (byte)random.Next();
-                if (MembershipEncoding.TryDecode(bytes, out var membership)) membership.Voters.ShouldNotBeEmpty();
-                MembershipChange.TryDecode(bytes, out _);
-                SnapshotMetadata.TryDecode(bytes, out _);
+                var input = random.Below(4) > 0 ? bytes : [.. bytes.Append<byte>(0).Take((int)random.Below(bytes.Length + 2))];
+                if (MembershipChange.TryDecode(input, out var change)) (change!.Encode().Length >= input.Length).ShouldBeTrue();
+                if (SnapshotMetadata.TryDecode(input, out var metadata)) (metadata is { Index: >= 0, Term: >= 0 }).ShouldBeTrue();
+                if (!MembershipEncoding.TryDecode(input, out var membership)) continue;
+                membership.Voters.ShouldNotBeEmpty();
+                var ids = membership.Members.Select(member => member.Id).Prepend(MemberId.None).ToList();
+                (ids.SequenceEqual(ids.Distinct().Order()) && membership.Encode().Length >= input.Length).ShouldBeTrue();
             }
         }
     }

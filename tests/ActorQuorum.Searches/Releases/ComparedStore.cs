@@ -1,0 +1,88 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum.Searches.Releases;
+
+/// <summary>A member's state machine behind types of .NET. This file is also compiled with the libraries of the last release.</summary>
+internal sealed class ComparedStore : ISnapshotSink, ISnapshotSource
+{
+    private readonly KeyValueStore _store = new();
+    private readonly List<byte> _state = [];
+    private int _readBytes;
+
+    public long WrittenBytes => _state.Count;
+
+    public long MaxRemainingBytes => _state.Count - _readBytes;
+
+    /// <summary>The function takes the name of an action, its log index or level, and its bytes. It describes the result.</summary>
+    public static Func<string, long, byte[], string> Create() => new ComparedStore().Run;
+
+    public void Write(ReadOnlySpan<byte> bytes) => _state.AddRange(bytes);
+
+    public void Read(Span<byte> into)
+    {
+        if (into.Length > MaxRemainingBytes) throw Damaged("the state is incomplete");
+        _state.Slice(_readBytes, into.Length).CopyTo(into);
+        _readBytes += into.Length;
+    }
+
+    public SnapshotDamagedException Damaged(string what) => new("state", _readBytes, what);
+
+    public NewerFormatException Newer(string what) => new("state", _readBytes, what);
+
+    private static string Describe(CommandResult result) =>
+        $"{result.Code} {result.Error} {result.Revision} {Convert.ToBase64String(result.Payload.Span)}";
+
+    private string Run(string action, long number, byte[] bytes) => action switch
+    {
+        "raise" => Raise((int)number),
+        "apply" => Apply(number, bytes),
+        "query" => Describe(_store.View.Query(bytes)),
+        "digest" => $"{ContentDigest.Compute(_store.View)} {_store.View.Index.Live}",
+        "save" => Save(),
+        "restore" => Restore(bytes),
+        "open" => new ComparedStore().Restore(bytes),
+        _ => throw new ArgumentException($"There is no action '{action}'.", nameof(action)),
+    };
+
+    private string Raise(int level)
+    {
+        _store.RaiseLevel(1, level);
+        return $"{_store.Level}";
+    }
+
+    private string Apply(long index, byte[] command)
+    {
+        if (_store.Commands.GetLevel(command) > _store.Level) return "too new";
+        var refusal = _store.Commands.Validate(command, out var processor);
+        if (processor is not null) return processor;
+        return $"{refusal?.Error} {CommandGrowth.GetMaxBytes(command)} {Describe(_store.Apply(index, command))}";
+    }
+
+    private string Save()
+    {
+        _state.Clear();
+        using var capture = _store.Files.Capture();
+        for (var hasMore = true; hasMore;) hasMore = capture.WriteNext(this, 1 << 10);
+        return Convert.ToBase64String([.. _state]);
+    }
+
+    private string Restore(byte[] state)
+    {
+        _state.Clear();
+        _state.AddRange(state);
+        _readBytes = 0;
+        try
+        {
+            var restore = _store.BeginRestore(_store.View);
+            restore.Read(this);
+            restore.Install();
+            return Save();
+        }
+        catch (Exception e) when (e is SnapshotDamagedException or NewerFormatException)
+        {
+            return "refused";
+        }
+    }
+}

@@ -1,0 +1,76 @@
+using ActorQuorum.Commands;
+using ActorQuorum.EndToEnd.Tests.Releases;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine;
+using ActorQuorum.Tests.Searches;
+
+namespace ActorQuorum.Searches.Releases;
+
+/// <summary>
+/// A member of the last release and one of today get the same log, at a feature level that both support. Their answers, hashes and
+/// snapshots must be equal, also after garbled commands. Otherwise a rolling upgrade would let them diverge.
+/// </summary>
+internal sealed class ReleaseSearch(int seed)
+{
+    private readonly Random _random = new(seed);
+    private readonly Func<string, long, byte[], string> _released = ReleasedCode.CreateStore();
+    private readonly Func<string, long, byte[], string> _current = ComparedStore.Create();
+
+    public void Run()
+    {
+        var log = DrawLog();
+        var level = _random.OneIn(2) ? Release.Last.Level : 1;
+        Compare("raise", level);
+        foreach (var (index, command) in log)
+        {
+            if (level < Release.Last.Level && _random.OneIn(1 + (log.Count / 20))) Compare("raise", ++level);
+            Send(index, command.ToArray());
+            if (_random.OneIn(1 + (log.Count / 10))) CompareStates();
+        }
+
+        // An alarm would hide the later commands.
+        var next = log[^1].Index;
+        var commands = log.Select(entry => entry.Command);
+        foreach (var command in commands.OrderBy(command => (CommandKind)command.Span[1] is CommandKind.Alarm or CommandKind.ClusterAlarm))
+            for (var i = 0; i <= 5000 / log.Count; i++) Send(++next, _random.Garble(command.Span, kept: Command.PrefixBytes));
+        CompareStates();
+    }
+
+    private List<(long Index, ReadOnlyMemory<byte> Command)> DrawLog() => (seed % 4) switch
+    {
+        0 => AccessSearch.DrawLog(seed),
+        1 => CommandSearch.DrawLog(seed),
+        _ => JournalSearch.DrawLogAsync(seed).GetAwaiter().GetResult(),
+    };
+
+    private void Send(long index, byte[] command)
+    {
+        Compare("query", bytes: command);
+
+        // Only a newer leader knows such a command, and it holds it back.
+        if (CommandSet.Current.GetLevel(command) is var level && level > Release.Last.Level && level != FeatureLevel.Unknown) return;
+        Compare("apply", index, command);
+    }
+
+    private void CompareStates()
+    {
+        Compare("digest");
+        var state = Convert.FromBase64String(Compare("save"));
+        for (var i = 0; i < 100; i++)
+        {
+            var head = Math.Min(state.Length, 16 << _random.Next(12));
+            Compare("open", bytes: [.. _random.Garble(state.AsSpan(0, head)), .. state.AsSpan(head)]);
+        }
+
+        if (_random.OneIn(2)) Compare("restore", bytes: state);
+    }
+
+    private string Compare(string action, long number = 0, byte[]? bytes = null)
+    {
+        bytes ??= [];
+        var expected = _released(action, number, bytes);
+        var actual = _current(action, number, bytes);
+        if (actual != expected) Assert.Fail($"{action} {number} {Convert.ToHexString(bytes)}\nreleased: {expected}\ntoday: {actual}");
+        return actual;
+    }
+}
