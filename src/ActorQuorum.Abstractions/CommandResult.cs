@@ -1,3 +1,5 @@
+using ActorQuorum.Etcd;
+
 namespace ActorQuorum;
 
 /// <summary>The state machine's result for a command or a query. It is the same on every node.</summary>
@@ -9,4 +11,6 @@ public sealed record CommandResult(int Code, string? Error, long Revision, ReadO
 {
     /// <summary>Whether the command succeeded.</summary>
     public bool IsSuccess => Code == 0;
+
+    internal ErrorCode ErrorCode => EtcdErrors.Read(Error);
 }

@@ -108,7 +108,9 @@ public sealed class QuorumException : Exception
         Cause = error switch
         {
             QuorumError.NoLeader or QuorumError.LeaderUnreachable => (innerException as QuorumException)?.Cause ?? FailureCause.NoQuorum,
-            QuorumError.Refused when EtcdErrors.IsNotPermitted(Message) => FailureCause.NotPermitted,
+            QuorumError.Refused
+                when EtcdErrors.Mentions(message, ErrorCode.Denied, ErrorCode.LoginFailed, ErrorCode.NoUser, ErrorCode.OldToken) =>
+                FailureCause.NotPermitted,
             _ => FailureCause.Other,
         };
     }
@@ -124,5 +126,7 @@ public sealed class QuorumException : Exception
         Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable or QuorumError.TimedOut or QuorumError.Overloaded;
 
     /// <summary>Whether the user is logged in, but lacks a permission.</summary>
-    internal bool IsKeyDenied => Message.Contains(EtcdErrors.Denied, StringComparison.Ordinal);
+    internal bool IsKeyDenied => EtcdErrors.Mentions(Message, ErrorCode.Denied);
+
+    internal ErrorCode Code => EtcdErrors.Read(Message);
 }

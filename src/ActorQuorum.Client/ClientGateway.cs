@@ -1,6 +1,7 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Streamed;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Client.Watches;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
@@ -16,6 +17,8 @@ namespace ActorQuorum.Client;
 /// </summary>
 internal sealed class ClientGateway : IStoreGateway
 {
+    private const int MaxCopiedBytes = 64 << 10;
+
     private static readonly Method<ByteString, ByteString> s_put = EtcdMethods.Encoded("KV", "Put");
     private static readonly Method<ByteString, ByteString> s_deleteRange = EtcdMethods.Encoded("KV", "DeleteRange");
     private static readonly Method<ByteString, ByteString> s_txn = EtcdMethods.Encoded("KV", "Txn");
@@ -37,7 +40,6 @@ internal sealed class ClientGateway : IStoreGateway
 
     private readonly Session _session;
     private readonly TimeSpan _timeout;
-    private readonly ShortWay _shortWay;
     private readonly UrgentQueries _urgent;
     private readonly StartRevisions _starts;
     private readonly SharedWatches _watches;
@@ -48,7 +50,6 @@ internal sealed class ClientGateway : IStoreGateway
     {
         _session = session;
         _timeout = timeout;
-        _shortWay = new(session);
         _urgent = new(session);
         _readAnswer = ReadAnswer;
         _starts = new(ReadRevisionAsync);
@@ -124,8 +125,12 @@ internal sealed class ClientGateway : IStoreGateway
             CommandKind.LeaseRevoke => s_revoke,
             _ => throw new NotSupportedException($"a client cannot send a command of the kind {kind}; use a node in this process"),
         };
-        var writing = _shortWay.WriteAsync(
-            new(kind, method, message), isJournal ? default : key, _timeout, isNewMethod: isJournal, cancellationToken);
+        var rules = CallRules.Write(_timeout, message.Length <= MaxCopiedBytes ? Supervision.Copies : Supervision.Moves) with
+        {
+            IsNewMethod = isJournal, HasEncodedHeader = !isJournal && kind != CommandKind.Process,
+            IdempotencyKey = isJournal || key.IsEmpty ? null : key.ToArray(),
+        };
+        var writing = _session.Runner.CallAsync(new RawCall(kind, method, message), rules, cancellationToken);
         var read = isJournal ? ReadJournalAnswer : kind == CommandKind.Process ? ReadProcessAnswer : _readAnswer;
         return ReadAsync(writing, read, command, isWrite: true);
     }
@@ -153,9 +158,9 @@ internal sealed class ClientGateway : IStoreGateway
 
     private CommandResult Explain(CommandResult result, ReadOnlyMemory<byte> command)
     {
-        if (result.Error is not (EtcdErrors.Denied or EtcdErrors.LoginFailed or EtcdErrors.NoUser)) return result;
+        if (result.ErrorCode is not (ErrorCode.Denied or ErrorCode.LoginFailed or ErrorCode.NoUser)) return result;
         var (kind, request) = Open(command);
-        return result with { Error = Denials.Explain(result.Error, _session.Current.Login?.Name, Denials.Describe(kind, request.Span)) };
+        return result with { Error = Denials.Explain(result.Error!, _session.Current.Login?.Name, Denials.Describe(kind, request.Span)) };
     }
 
     private static (CommandKind Kind, ReadOnlyMemory<byte> Request) Open(ReadOnlyMemory<byte> command) =>
@@ -191,7 +196,8 @@ internal sealed class ClientGateway : IStoreGateway
     {
         var needsLeader = consistency != Consistency.Serializable;
         var message = UnsafeByteOperations.UnsafeWrap(needsLeader ? request : (byte[])[.. request.Span, .. s_serializable]);
-        var reading = _shortWay.ReadAsync(new(CommandKind.Range, s_range, message), needsLeader, _timeout, cancellationToken);
+        var rules = CallRules.Read(_timeout, Supervision.Copies) with { NeedsLeader = needsLeader, HasEncodedHeader = true };
+        var reading = _session.Runner.CallAsync(new RawCall(CommandKind.Range, s_range, message), rules, cancellationToken);
         return ReadAsync(reading, _readAnswer, query, isWrite: false);
     }
 
@@ -219,7 +225,7 @@ internal sealed class ClientGateway : IStoreGateway
         CancellationToken cancellationToken)
     {
         var rules = CallRules.Read(_timeout, Supervision.Copies) with { HasEncodedHeader = true };
-        var call = _session.CallAsync(start, rules, cancellationToken);
+        var call = _session.Runner.CallAsync(start, rules, cancellationToken);
         return ReadAsync(call, read, query, isWrite: false);
     }
 
@@ -244,10 +250,11 @@ internal sealed class ClientGateway : IStoreGateway
     private static QuorumError ToQuorumError(CallFailedException e, bool isWrite) => e switch
     {
         { Failure: CallFailure.NoQuorum } => QuorumError.NoLeader,
-        { Message: EtcdErrors.TooManyRequests } => QuorumError.Overloaded,
-        { Status.Detail: EtcdErrors.NoSpace } => QuorumError.NoSpace,
-        { Message: "etcdserver: request is too large" } => QuorumError.TooLarge,
-        { Message: EtcdErrors.NeedsUpgrade } => QuorumError.UpgradeNeeded,
+        { Failure: CallFailure.AnswerLost } when isWrite => QuorumError.OutcomeUnknown,
+        { Code: ErrorCode.TooManyRequests } => QuorumError.Overloaded,
+        { Code: ErrorCode.NoSpace } => QuorumError.NoSpace,
+        { Code: ErrorCode.TooLarge } => QuorumError.TooLarge,
+        { Code: ErrorCode.NeedsUpgrade } => QuorumError.UpgradeNeeded,
         { Failure: CallFailure.Refused or CallFailure.WrongEndpoint } => QuorumError.Refused,
         _ => isWrite ? QuorumError.OutcomeUnknown : QuorumError.TimedOut,
     };
@@ -263,7 +270,8 @@ internal sealed class ClientGateway : IStoreGateway
         QuorumError.NoLeader when e.IsUnreachable =>
             $"cannot connect: {e.Message}. Check that the nodes are running, and check the endpoints of the client.",
         QuorumError.NoLeader when EtcdErrors.IsStarting(e.Message) => $"starting: {e.Message}",
-        QuorumError.NoLeader when EtcdErrors.IsIndexDamaged(e.Message) => $"damaged index: {e.Message}.",
+        QuorumError.NoLeader when EtcdErrors.Mentions(e.Message, ErrorCode.IndexDamaged) =>
+            $"damaged index: {e.Message}.",
         QuorumError.NoLeader =>
             $"no quorum: {e.Message}. Check that a majority of the nodes is running, and check the endpoints of the client.",
         QuorumError.OutcomeUnknown => $"outcome unknown: {e.Address}: {e.Message.TrimEnd('.')}. The write may take effect, now or later.",

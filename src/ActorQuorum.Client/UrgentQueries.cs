@@ -1,5 +1,6 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Stores;

@@ -24,7 +24,7 @@ internal static class CommandSender
             if (result.Code == Refusal.UnknownCommand.Code) return null;
 
             // An earlier release takes the new flag of an append for a mistake. The cluster's name can precede that error.
-            var isMalformed = result.Error?.EndsWith(Refusal.MalformedMessage.Error!, StringComparison.Ordinal) == true;
+            var isMalformed = EtcdErrors.Mentions(result.Error, ErrorCode.Malformed);
             if (isMalformed && kind == CommandKind.Append && AppendBatch.GetLevel(request.Written) > FeatureLevel.Appends) return null;
             if (isMalformed && kind == CommandKind.ChangeJournal && JournalChange.Read(request.Written.ToArray())?.IsForProjection == true)
                 return null;

@@ -16,7 +16,7 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly (string Guarantee, Mutant Bug)[] Cases =
     [
         Bug("client repeats a write without its number", "WritesHappenOnce", 28,
-            new(Client + "Sessions/NumberedWrites.cs", "start(node, options.WithHeaders(metadata))", "start(node, options)")),
+            new(Client + "Sessions/CallRunner.cs", "start(node, options.WithHeaders(metadata))", "start(node, options)")),
         Bug("resumed watch repeats its last revision", "WatchesMissNothing", 1,
             new(Client + "Calls/WatchProtocol.cs", "1 + (response", "(response")),
         Bug("resumed watch skips a revision", "WatchesMissNothing", 4,
@@ -39,8 +39,7 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("silent watch is trusted", "CurrentCopiesAreFresh", 3,
             new(Client + "Watches/WatchStream.cs", "isSilent = _pulse.IsSilent;", "")),
         Bug("each attempt gets the whole timeout", "CallsEndInTime", 55,
-            new(Client + "Calls/Endpoint.cs",
-                "var call = CallAsync(start, deadline.Remaining", "var call = CallAsync(start, deadline.Timeout")),
+            new(Client + "Sessions/SupervisedAttempt.cs", "options), rules.Deadline.Remaining", "options), rules.Deadline.Timeout")),
         Bug("lease is renewed only by the pool", "LocksAreKept", 13,
             new(Locks + "BackupRenewal.cs", "if (_test!.HasRun)", "if (_test is not null)")),
         Bug("loss of a lease is signalled by the pool", "LeadersNeverOverlap", 8,

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Etcd;
 
-/// <summary>The error messages that a client must recognize.</summary>
+/// <summary>The error messages that a client must recognize. Other code decides by their <see cref="ErrorCode"/>.</summary>
 internal static class EtcdErrors
 {
     /// <summary>The trailer that explains one of etcd's fixed messages, in UTF-8.</summary>
@@ -36,10 +36,36 @@ internal static class EtcdErrors
     /// <summary>Follows a member's name in each message that reports the progress of its start.</summary>
     public const string Starting = " is starting: ";
 
-    public static bool IsStarting(string message) => message.Contains(Starting, StringComparison.Ordinal);
+    /// <summary>The first row that fits counts. "server stopped" has no row, because it can follow an accepted write.</summary>
+    private static readonly (string Text, ErrorCode Code)[] s_table =
+    [
+        (NoLeader, ErrorCode.NoLeader), ("etcdserver: leader changed", ErrorCode.NoLeader),
+        (OtherCluster, ErrorCode.OtherCluster), ("actorquorum: try again: ", ErrorCode.TryAgain),
+        ("actorquorum: this node is not part of a cluster", ErrorCode.NoCluster), ("actorquorum: internal error", ErrorCode.Internal),
+        (TookEffect, ErrorCode.TookEffect), (SessionExpired, ErrorCode.SessionExpired), (NeedsUpgrade, ErrorCode.NeedsUpgrade),
+        (Compacted, ErrorCode.Compacted), ("etcdserver: key not found", ErrorCode.NoSuchKey), (NoSuchLease, ErrorCode.NoSuchLease),
+        (Malformed, ErrorCode.Malformed), ("etcdserver: request is too large", ErrorCode.TooLarge), (NoSpace, ErrorCode.NoSpace),
+        (TooManyRequests, ErrorCode.TooManyRequests), (TooManyKeys, ErrorCode.TooManyKeys),
+        (Denied, ErrorCode.Denied), (LoginFailed, ErrorCode.LoginFailed), (NoUser, ErrorCode.NoUser),
+        (BadToken, ErrorCode.OldToken), (OldCredentials, ErrorCode.OldToken),
+        ("actorquorum: ", ErrorCode.NotOfEtcd), (Starting, ErrorCode.Starting), (IndexDamaged, ErrorCode.IndexDamaged),
+    ];
 
-    public static bool IsNotPermitted(string message) =>
-        Array.Exists([Denied, LoginFailed, NoUser, BadToken], error => message.Contains(error, StringComparison.Ordinal));
+    /// <summary>Looks only at the start of a message, because a user's text can follow.</summary>
+    public static ErrorCode Read(string? message)
+    {
+        foreach (var (text, code) in message is null ? [] : s_table)
+            if (message!.StartsWith(text, StringComparison.Ordinal))
+                return code;
+        return ErrorCode.Other;
+    }
 
-    public static bool IsIndexDamaged(string message) => message.Contains(IndexDamaged, StringComparison.Ordinal);
+    /// <summary>Searches a message that names its source first, or lists several errors. Never repeat a write because of it.</summary>
+    public static bool Mentions(string? message, params ErrorCode[] codes) =>
+        Array.Exists(s_table, row => codes.Contains(row.Code) && message?.Contains(row.Text, StringComparison.Ordinal) == true);
+
+    public static bool IsStarting(string message) => Mentions(message, ErrorCode.Starting);
+
+    /// <summary>Whether the request had no effect, and the client must log in again.</summary>
+    public static bool NeedsLogin(string? message) => Read(message) is ErrorCode.OldToken or ErrorCode.NoUser;
 }

@@ -19,7 +19,7 @@ public sealed record QuorumLockOptions
     /// </summary>
     public TimeSpan TimeToLive
     {
-        get;
+        get => Command?.TimeToLive ?? field;
         init => field = value >= s_minTimeToLive && value <= s_maxTimeToLive
             ? value
             : throw new ArgumentOutOfRangeException(nameof(value), value, "The time to live of locks must be between 2 seconds and 1 day.");
@@ -49,6 +49,9 @@ public sealed record QuorumLockOptions
             ? value
             : throw new ArgumentOutOfRangeException(nameof(value), value, "The longest stall must be between zero and 1 day.");
     } = DefaultMaxStall;
+
+    /// <summary>The arguments of <c>aq</c>, which have no such limits. Its first key is NAME/LEASE, as scripts expect.</summary>
+    internal (TimeSpan TimeToLive, string? Value)? Command { get; init; }
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

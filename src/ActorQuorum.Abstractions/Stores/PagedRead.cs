@@ -38,7 +38,7 @@ internal static class PagedRead
             if (request.Revision == 0) request.Revision = revision;
             return page;
         }
-        catch (QuorumException e) when (e.Message.StartsWith(EtcdErrors.Compacted, StringComparison.Ordinal))
+        catch (QuorumException e) when (e.Code == ErrorCode.Compacted)
         {
             throw new CompactedException(
                 $"revision {request.Revision} was compacted while its keys were read; read them again", request.Revision + 1);

@@ -110,7 +110,7 @@ public sealed class QuorumLeases
     /// <summary>Makes one attempt, and may block the thread. It reports false for a lost lease, and null for no answer.</summary>
     internal void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool?> done) => _gateway.AskWithoutPool(new(
         Command.Encode(CommandKind.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = id }), timeout,
-        result => done(result is { IsSuccess: true } or { Error: EtcdErrors.NoSuchLease } ? result.IsSuccess : null)));
+        result => done(result is { IsSuccess: true } or { ErrorCode: ErrorCode.NoSuchLease } ? result.IsSuccess : null)));
 
     /// <summary>Makes one attempt, and may block the thread. <paramref name="done"/> is called only with the keys of a lease.</summary>
     internal void ReadKeysWithoutPool(long id, TimeSpan timeout, Action<IEnumerable<ByteString>> done) => _gateway.AskWithoutPool(new(
@@ -125,7 +125,7 @@ public sealed class QuorumLeases
     internal static long NewLeaseId() => (long)(Scheduler.NewId() >> 1) | (1L << 62);
 
     private static bool Exists(CommandResult result) =>
-        result.Error != EtcdErrors.NoSuchLease && QuorumStore.EnsureSuccess(result).IsSuccess;
+        result.ErrorCode != ErrorCode.NoSuchLease && QuorumStore.EnsureSuccess(result).IsSuccess;
 
     private Task<CommandResult> ProposeAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
         _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken);

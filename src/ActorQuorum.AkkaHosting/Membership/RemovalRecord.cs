@@ -30,7 +30,7 @@ internal sealed class RemovalRecord(QuorumStore store, Bytes key, string self)
         {
             return await UpdateAsync(members, cancellationToken).ConfigureAwait(false);
         }
-        catch (QuorumException error) when (error.Message.Contains(AuthRefusal.Denied.Error, StringComparison.Ordinal))
+        catch (QuorumException error) when (error.IsKeyDenied)
         {
             OnDenied?.Invoke();
             return true;

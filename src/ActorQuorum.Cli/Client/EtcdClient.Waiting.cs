@@ -23,10 +23,6 @@ internal sealed partial class EtcdClient
     /// <summary>The clock for the timeout of <see cref="FollowAsync"/>.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>Makes a call that the server answers later, for example when a lock is free. The call must be safe to retry.</summary>
-    public Task<T> WaitAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CancellationToken cancellationToken) =>
-        StreamAsync(attempt => attempt.Endpoint.CallAsync(start, cancellationToken), Timeout.InfiniteTimeSpan, cancellationToken);
-
     /// <summary>Handles each message of a stream. If a node fails, the stream restarts on another node.</summary>
     /// <exception cref="CommandFailedException">The stream could not be restarted within this client's timeout.</exception>
     public Task FollowAsync<T>(
@@ -88,7 +84,7 @@ internal sealed partial class EtcdClient
     {
         var stay = _session.Home.Stay;
         var rules = new CallRules(Repetition.Stream, new(Time.GetTimestamp(), patience));
-        return TranslateAsync(_session.StreamAsync(AttemptAsync, rules, Time, cancellationToken));
+        return TranslateAsync(_session.Runner.StreamAsync(AttemptAsync, rules, Time, cancellationToken));
 
         Task<T> AttemptAsync(StreamAttempt attempt) => stay.HasEnded
             ? throw new CommandFailedException(ExitCode.Failed, $"{ClusterStay.EndReason}. Run the command again.")

@@ -22,9 +22,6 @@ namespace ActorQuorum.Cli.Client;
 internal sealed partial class EtcdClient(
     IReadOnlyList<string> addresses, TimeSpan timeout, Login? login = null, TlsClient? tls = null, HomeCluster? home = null) : IDisposable
 {
-    /// <summary>etcd's error for a call that needs a user.</summary>
-    public const string NoUserMessage = "etcdserver: user name is empty";
-
     public static readonly string NoUserAdvice = $"The cluster requires authentication: pass --user, or set {Login.Variable}.";
 
     private readonly Session _session =
@@ -34,8 +31,6 @@ internal sealed partial class EtcdClient(
     public Session Session => _session;
 
     public IReadOnlyList<Endpoint> Endpoints => _session.Endpoints;
-
-    private NumberedWrites Writes => field ??= new(_session);
 
     private TimeSpan Remaining => timeout - _elapsed.Elapsed is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
 
@@ -121,13 +116,12 @@ internal sealed partial class EtcdClient(
     /// <summary>Tries the endpoints in order until one responds. A write is retried in a write session.</summary>
     /// <exception cref="CommandFailedException">No endpoint responded, or the response was an error.</exception>
     public Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite) =>
-        TranslateAsync(isWrite
-            ? Writes.CallAsync(start, NumberedWrites.GetRules(Deadline.After(Remaining), Supervision.Moves))
-            : _session.CallAsync(start, CallRules.Read(Remaining, Supervision.Moves)));
+        TranslateAsync(_session.Runner.CallAsync(
+            start, isWrite ? CallRules.Write(Remaining, Supervision.Moves) : CallRules.Read(Remaining, Supervision.Moves)));
 
     /// <summary>Sessions do not cover membership changes, so one is retried only if it is known to have had no effect.</summary>
     private Task<T> ChangeMembersAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start) =>
-        TranslateAsync(_session.CallAsync(start, CallRules.WriteOnce(Deadline.After(Remaining))));
+        TranslateAsync(_session.Runner.CallAsync(start, CallRules.WriteOnce(Deadline.After(Remaining))));
 
     private static async Task<T> TranslateAsync<T>(Task<T> call)
     {
@@ -141,10 +135,7 @@ internal sealed partial class EtcdClient(
         }
     }
 
-    /// <summary>Returns the lease API. Its timeout applies to each call separately, so it can be used indefinitely.</summary>
-    public QuorumLeases Leases() => new(new ClientGateway(_session, timeout));
-
-    /// <summary>Returns the store API. Its timeout also applies to each call separately.</summary>
+    /// <summary>Returns the store API. Its timeout applies to each call separately.</summary>
     public QuorumStore Store() => new(new ClientGateway(_session, timeout));
 
     public static CommandFailedException ToCommandFailure(CallFailedException e) => e.Failure switch
@@ -153,14 +144,15 @@ internal sealed partial class EtcdClient(
         CallFailure.NoQuorum when e.IsUnreachable => new(
             ExitCode.NoQuorum, $"cannot connect: {e.Message}. Check that the nodes are running, and check --endpoints.", e),
         CallFailure.NoQuorum when EtcdErrors.IsStarting(e.Message) => new(ExitCode.NoQuorum, $"starting: {e.Message}", e),
-        CallFailure.NoQuorum when EtcdErrors.IsIndexDamaged(e.Message) => new(ExitCode.NoQuorum, $"damaged index: {e.Message}.", e),
+        CallFailure.NoQuorum when EtcdErrors.Mentions(e.Message, ErrorCode.IndexDamaged) =>
+            new(ExitCode.NoQuorum, $"damaged index: {e.Message}.", e),
         CallFailure.NoQuorum => new(
             ExitCode.NoQuorum,
             $"no quorum: {e.Message}. Check with `aq status` that a majority of the nodes is running, and check --endpoints.",
             e),
         CallFailure.Refused or CallFailure.WrongEndpoint => new(
             ExitCode.Failed,
-            $"{e.Address}: {e.Message}{(e.Message == NoUserMessage ? $". {NoUserAdvice}" : "")}",
+            $"{e.Address}: {e.Message}{(e.Code == ErrorCode.NoUser ? $". {NoUserAdvice}" : "")}",
             e),
         _ => new(
             ExitCode.OutcomeUnknown,

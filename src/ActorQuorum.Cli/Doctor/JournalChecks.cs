@@ -66,7 +66,7 @@ internal sealed class JournalChecks(
         foreach (var cluster in clusters)
         {
             var isReachable = cluster.Endpoints.Count > 0 || connection.Router.Links.IsNamed(cluster.Name);
-            var lacksLogin = cluster.Problem?.Message.Contains(EtcdClient.NoUserMessage, StringComparison.Ordinal) == true;
+            var lacksLogin = EtcdErrors.Mentions(cluster.Problem?.Message, ErrorCode.NoUser);
             if (cluster.Problem is { } problem && isReachable && !lacksLogin)
                 check.Fail($"{problem.Message.TrimEnd('.')}.", $"Its slices of '{prefix}' wait until then. The others go on.");
             if (cluster.PlannedSlices > 0)

@@ -16,7 +16,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
     public async Task<ExaminedMember[]> ExamineAllAsync()
     {
         var given = await Task.WhenAll(etcd.Endpoints.Select(endpoint => ContactAsync(endpoint.Address, endpoint)));
-        if (given.All(contact => contact.Status is null) && given.Any(contact => contact.Failure == EtcdClient.NoUserMessage))
+        if (given.All(contact => contact.Status is null) && given.Any(contact => EtcdErrors.NeedsLogin(contact.Failure)))
             throw new CommandFailedException(ExitCode.Failed, EtcdClient.NoUserAdvice);
         List<Endpoint> opened = [];
         try

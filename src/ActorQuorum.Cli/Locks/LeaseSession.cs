@@ -10,63 +10,52 @@ using Grpc.Core;
 namespace ActorQuorum.Cli.Locks;
 
 /// <summary>Holds a lock or an election's leadership until disposal, a stop signal, or the loss of its lease or key.</summary>
-/// <param name="connect">Creates a client with the given timeout.</param>
-/// <param name="client">The client that renews the lease.</param>
-/// <param name="lease">The lease that this client's lock or election key is attached to.</param>
+/// <param name="client">The session disposes it.</param>
+/// <param name="options">The lease's time, and the key's value.</param>
 /// <param name="subject">How error messages refer to the lock or election, for example <c>the lock backup</c>.</param>
-internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClient client, RenewedLease lease, string subject)
-    : IAsyncDisposable
+internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options, string subject) : IAsyncDisposable
 {
     private const string KeyDeleted = "its key was deleted, or its lease has expired or was revoked";
 
-    private static readonly TimeSpan s_readTimeout = TimeSpan.FromSeconds(5);
+    // A candidate can store a value of any size.
+    private const int MaxHolderLength = 256;
+
     private static readonly TimeSpan s_explainDelay = TimeSpan.FromSeconds(1);
+
     private readonly StopSignals _signals = new();
+    private readonly QuorumLocks _locks = new(client.Store(), options);
+    private QuorumLock? _held;
 
-    public RenewedLease Lease => lease;
+    public RenewedLease Lease => _held!.Lease;
 
-    public static async Task<LeaseSession> StartAsync(Func<TimeSpan, EtcdClient> connect, TimeSpan timeToLive, string subject)
-    {
-        var client = connect(timeToLive);
-        try
-        {
-            return new(connect, client, await RenewedLease.GrantAsync(client.Leases(), timeToLive, TimeProvider.System), subject);
-        }
-        catch (QuorumException e)
-        {
-            client.Dispose();
-            throw e.InnerException is CallFailedException failed ? EtcdClient.ToCommandFailure(failed) : new(ExitCode.Failed, e.Message, e);
-        }
-    }
+    /// <summary>Where the reason for a long wait is read.</summary>
+    public QuorumStore Holders { get; init; } = client.Store();
 
     /// <summary>Waits until this client acquires the lock or wins the election. Prints the reason if the wait is long.</summary>
     /// <returns>This client's key, read back from the store, or null if the process was asked to stop.</returns>
-    public async Task<RangeResponse?> AcquireAsync<T>(
-        Keyspace keys, string name, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> call, Func<T, ByteString> getKey, TimeSpan limit)
+    public async Task<RangeResponse?> AcquireAsync(Keyspace keys, string name, TimeSpan limit)
     {
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(_signals.Requested, lease.Lost);
-        stop.CancelAfter(limit);
-        using var waitEnded = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
+        using var waitEnded = new CancellationTokenSource();
 
         // Not awaited, because the node that ExplainAsync queries may hang.
         _ = ExplainAsync(keys, name, waitEnded.Token);
         try
         {
-            using var waitClient = connect(Timeout.InfiniteTimeSpan);
-            var key = getKey(await waitClient.WaitAsync(call, stop.Token));
-            using var readClient = connect(s_readTimeout);
-            var answer = await readClient.GetAsync(new RangeRequest { Key = key });
-            if (answer.Kvs.Count == 0) await lease.LoseAsync(KeyDeleted);
-            if (!lease.IsValid) throw CreateLostException();
-            new HeldKeys(client.Store(), lease).Add(key, onLost: () => _ = lease.LoseAsync(KeyDeleted));
-            return answer;
+            _held = await _locks.Taker.AcquireAsync(name, keys.ToStoredKey(name), LockSharing.None, limit, _signals.Requested)
+                ?? throw new CommandFailedException(ExitCode.Failed, $"another client holds {subject}");
+            await waitEnded.CancelAsync();
+            _held.Lost.Register(LoseKey);
+            var (answer, _) = await client.Store().RangeAsync(new RangeRequest { Key = _held.Key }, _signals.Requested);
+            if (answer.Kvs.Count == 0) LoseKey();
+            return Lease.IsValid ? answer : throw CreateLostException();
         }
         catch (OperationCanceledException)
         {
-            if (lease.Lost.IsCancellationRequested) throw CreateLostException();
-            return _signals.Requested.IsCancellationRequested
-                ? null
-                : throw new CommandFailedException(ExitCode.Failed, $"another client holds {subject}");
+            return null;
+        }
+        catch (QuorumException e)
+        {
+            throw e.InnerException is CallFailedException failed ? EtcdClient.ToCommandFailure(failed) : new(ExitCode.Failed, e.Message, e);
         }
         finally
         {
@@ -78,12 +67,18 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
     /// <exception cref="CommandFailedException">The lease was lost.</exception>
     public async Task HoldAsync()
     {
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_signals.Requested, lease.Lost);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_signals.Requested, Lease.Lost);
         await Task.Delay(Timeout.Infinite, ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!_signals.Requested.IsCancellationRequested) throw CreateLostException();
     }
 
-    public CommandFailedException CreateLostException() => new(ExitCode.Failed, $"lost {subject}: {lease.Reason}");
+    public CommandFailedException CreateLostException() => new(ExitCode.Failed, $"lost {subject}: {Lease.Reason}");
+
+    /// <summary>The command's supervisor follows only the lease.</summary>
+    private void LoseKey()
+    {
+        if (Lease.IsValid) _ = Lease.LoseAsync(KeyDeleted);
+    }
 
     private async Task ExplainAsync(Keyspace keys, string name, CancellationToken waitEnded)
     {
@@ -91,11 +86,12 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
         if (waitEnded.IsCancellationRequested) return;
         try
         {
-            using var etcd = connect(s_readTimeout);
-            var reason = await WaitReason.FindAsync(etcd.Store(), keys, name, lease.Id, waitEnded);
-            if (!waitEnded.IsCancellationRequested && reason is not null) ErrorLine.Write($"waiting for {subject}{reason}");
+            var (holder, _, _) = await new CandidateSearch(Holders).FindFirstAsync(keys.ToStoredKey(name), waitEnded);
+            if (waitEnded.IsCancellationRequested || holder is null || holder.Lease == _locks.CurrentSession?.Lease.Id) return;
+            var value = holder.Value.IsEmpty ? "" : $" ({PairTable.Text(holder.Value, MaxHolderLength)})";
+            ErrorLine.Write($"waiting for {subject}, held by {keys.ToDisplayKey(holder.Key).ToStringUtf8()}{value}");
         }
-        catch (Exception e) when (e is CommandFailedException or QuorumException or OperationCanceledException)
+        catch (Exception e) when (e is QuorumException or OperationCanceledException)
         {
             // The user may not be allowed to read the keys. The client keeps waiting.
         }
@@ -103,7 +99,7 @@ internal sealed class LeaseSession(Func<TimeSpan, EtcdClient> connect, EtcdClien
 
     public async ValueTask DisposeAsync()
     {
-        await lease.DisposeAsync();
+        await _locks.DisposeAsync();
         client.Dispose();
         _signals.Dispose();
     }

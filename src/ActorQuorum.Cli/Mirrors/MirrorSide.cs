@@ -3,6 +3,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Client.Watches;
 using ActorQuorum.Etcd;
 using ActorQuorum.Stores;
@@ -158,7 +159,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
             failure)
         : new(
             ExitCode.Failed,
-            $"{option} {failure.Address}: {failure.Message}.{(failure.Message == EtcdClient.NoUserMessage ? $" Add {option}-user." : "")}",
+            $"{option} {failure.Address}: {failure.Message}.{(failure.Code == ErrorCode.NoUser ? $" Add {option}-user." : "")}",
             failure);
 
     public void Dispose()

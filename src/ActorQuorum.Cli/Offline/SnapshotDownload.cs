@@ -51,7 +51,7 @@ internal static class SnapshotDownload
         try
         {
             var rules = CallRules.Read(timeout) with { SkipsProbes = true };
-            return await session.StreamAsync(AttemptAsync, rules, TimeProvider.System, cancellationToken);
+            return await session.Runner.StreamAsync(AttemptAsync, rules, TimeProvider.System, cancellationToken);
         }
         catch (CallFailedException failure)
         {

@@ -56,24 +56,23 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
 
     public bool MayHaveEffect => Failure is CallFailure.Unavailable or CallFailure.AnswerLost;
 
-    /// <summary>Whether a write has succeeded, but its answer was too large to keep.</summary>
-    public bool HasTakenEffect => Message.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal);
+    public ErrorCode Code => EtcdErrors.Read(Status?.Detail ?? Message);
 
     /// <summary>Whether the state machine has refused a write. It first checks that no earlier attempt has succeeded.</summary>
     public bool IsFromStateMachine => Failure == CallFailure.Refused && Status?.StatusCode switch
     {
         StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted => true,
-        StatusCode.FailedPrecondition => Message != EtcdErrors.NeedsUpgrade,
+        StatusCode.FailedPrecondition => Code != ErrorCode.NeedsUpgrade,
 
         // Version 0.9 takes a strict append for malformed, in every attempt.
-        _ => Message is "etcdserver: key not found" or EtcdErrors.Malformed,
+        _ => Code is ErrorCode.NoSuchKey or ErrorCode.Malformed,
     };
 
     /// <summary>
     /// Whether the server lacks the method, or its feature level. A program that hosts an older release passes the path to its own routes,
     /// which can give any answer.
     /// </summary>
-    public bool LacksMethod => Status?.StatusCode == StatusCode.Unimplemented || Message == EtcdErrors.NeedsUpgrade
+    public bool LacksMethod => Status?.StatusCode == StatusCode.Unimplemented || Code == ErrorCode.NeedsUpgrade
         || ForeignResponse.GetHttpStatus(InnerException as RpcException) is < 500 and not (408 or 413 or 429)
         || Causes.Exists(cause => cause.LacksMethod);
 
@@ -82,7 +81,9 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
 
     /// <summary>A stopping node and a proxy without a node have the code Unavailable. An internal error does not.</summary>
     private bool MayEndSoon =>
-        Message != Endpoint.NoClusterMessage && (Failure != CallFailure.Unavailable || Status?.StatusCode == StatusCode.Unavailable);
+        Code != ErrorCode.NoCluster && (Failure != CallFailure.Unavailable || Status?.StatusCode == StatusCode.Unavailable);
+
+    public static CallFailedException UpgradeNeeded() => new(CallFailure.Refused, EtcdErrors.NeedsUpgrade) { Address = "the cluster" };
 
     /// <summary>If the timeout ended an endpoint's last attempt, this reports that endpoint's previous answer instead.</summary>
     public static CallFailedException Combine(List<CallFailedException> failures, List<CallFailedException>? earlier) =>

@@ -16,13 +16,13 @@ internal static class Denials
     /// <param name="error">The node's message.</param>
     /// <param name="user">The name of the login, or null for the user of a certificate.</param>
     /// <param name="action">The refused action, such as <c>read 'a'</c>.</param>
-    public static string Explain(string error, string? user, string action) => error switch
+    public static string Explain(string error, string? user, string action) => EtcdErrors.Read(error) switch
     {
-        EtcdErrors.Denied =>
+        ErrorCode.Denied =>
             $"{error}: {(user is null ? "the user of the client's certificate" : $"the user '{user}'")} may not {action}. "
             + "See the user's roles with aq user show, and add a permission with aq role grant",
-        EtcdErrors.LoginFailed => $"{error}: check the name and the password of the user '{user}'",
-        EtcdErrors.NoUser => $"{error}: the cluster needs a login, so give the client a user and a password",
+        ErrorCode.LoginFailed => $"{error}: check the name and the password of the user '{user}'",
+        ErrorCode.NoUser => $"{error}: the cluster needs a login, so give the client a user and a password",
         _ => error,
     };
 

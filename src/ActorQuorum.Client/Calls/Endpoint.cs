@@ -9,21 +9,6 @@ namespace ActorQuorum.Client.Calls;
 /// <summary>One address of a cluster, and the meaning of its errors. Behind it can be one node, or a balancer.</summary>
 internal sealed class Endpoint : IDisposable
 {
-    public const string NoClusterMessage = "actorquorum: this node is not part of a cluster";
-
-    // A request rejected with one of these messages had no effect. "etcdserver: server stopped" is not listed, because a node can
-    // return it after accepting a write.
-    private static readonly string[] NotTakenMessages = ["etcdserver: no leader", "etcdserver: leader changed", NoClusterMessage];
-
-    // Marks permission errors that are specific to one endpoint. Errors about the user's permissions begin with "etcdserver: " instead.
-    private const string ActorQuorumPrefix = "actorquorum: ";
-
-    // A node uses this prefix when it rejects a login or a stream for a temporary reason.
-    private const string TryAgainPrefix = "actorquorum: try again: ";
-
-    // After an error with this prefix, a write may have taken effect.
-    private const string InternalErrorPrefix = "actorquorum: internal error";
-
     // A TLS node sends this error code to plaintext clients (RFC 9113 §7), and never reads their requests.
     private const long InadequateSecurity = 0xc;
 
@@ -53,6 +38,7 @@ internal sealed class Endpoint : IDisposable
         _openChannel = () => channels?.Invoke(address, tokens, marks) ?? new HttpChannel(_dialer, tokens, maxAnswerBytes, marks);
         Link = new(_openChannel());
         Health = new(this);
+        Small = new(Calls);
     }
 
     public Uri Url => _dialer.Url;
@@ -85,6 +71,8 @@ internal sealed class Endpoint : IDisposable
     public Link Link { get; }
 
     public CallInvoker Calls => Link.Channel.Calls;
+
+    public SmallCalls Small { get; }
 
     /// <summary>Uses a second connection, so that no call waits behind the events of watches.</summary>
     public Link WatchLink
@@ -123,24 +111,6 @@ internal sealed class Endpoint : IDisposable
         }
     }
 
-    /// <summary>Makes a call without a deadline.</summary>
-    /// <exception cref="CallFailedException">The server returned an error, or the connection failed.</exception>
-    public async Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CancellationToken cancellationToken)
-    {
-        var logins = Login?.Count ?? 0;
-        try
-        {
-            using var call = start(this, new CallOptions(cancellationToken: cancellationToken));
-            return await call.ResponseAsync.AnyContext();
-        }
-        catch (RpcException e)
-        {
-            cancellationToken.ThrowIfCancellationRequested();
-            Login?.ResetIfRejected(e.Status.Detail, logins);
-            throw TranslateException(e);
-        }
-    }
-
     /// <summary>Makes a call that returns a stream, and handles each message as it arrives. There is no deadline.</summary>
     /// <exception cref="CallFailedException">The server returned an error, or the connection failed.</exception>
     public async Task StreamAsync<T>(
@@ -158,26 +128,6 @@ internal sealed class Endpoint : IDisposable
             cancellationToken.ThrowIfCancellationRequested();
             Login?.ResetIfRejected(e.Status.Detail, logins);
             throw TranslateException(e);
-        }
-    }
-
-    /// <summary>Like the call with a timeout, but logs in again once if the node rejects the token.</summary>
-    public Task<T> CallWithLoginAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Deadline deadline, CancellationToken cancellationToken)
-    {
-        var call = CallAsync(start, deadline.Remaining, cancellationToken);
-        return Login is null ? call : RepeatIfRejectedAsync();
-
-        async Task<T> RepeatIfRejectedAsync()
-        {
-            try
-            {
-                return await call.AnyContext();
-            }
-            catch (CallFailedException e) when (Login.IsRejection(e.Message))
-            {
-                return await CallAsync(start, deadline.Remaining, cancellationToken).AnyContext();
-            }
         }
     }
 
@@ -220,15 +170,16 @@ internal sealed class Endpoint : IDisposable
         _watchLink?.Channel.Dispose();
     }
 
-    public CallFailedException TranslateException(RpcException e) => e.Status switch
+    public CallFailedException TranslateException(RpcException e) => Translate(e, EtcdErrors.Read(e.Status.Detail));
+
+    private CallFailedException Translate(RpcException e, ErrorCode code) => e.Status switch
     {
         { DebugException: LoginInterruptedException { InnerException: RpcException login } } => TranslateLoginFailure(login),
         { DebugException: { } error } => FindConnectFailure(error) is { } cause
             ? new(CallFailure.NotSent, cause.Message, e) { Address = Address, IsTlsError = cause.IsTlsError }
             : CreateException(CallFailure.AnswerLost, (error.InnerException ?? error).Message, e),
-        { Detail: EtcdErrors.OtherCluster } => CreateException(CallFailure.NotTaken, OnStranger?.Invoke() ?? e.Status.Detail, e),
-        { StatusCode: StatusCode.Unavailable } status
-            when NotTakenMessages.Contains(status.Detail) || status.Detail.StartsWith(TryAgainPrefix, StringComparison.Ordinal) =>
+        _ when code == ErrorCode.OtherCluster => CreateException(CallFailure.NotTaken, OnStranger?.Invoke() ?? e.Status.Detail, e),
+        { StatusCode: StatusCode.Unavailable } status when code is ErrorCode.NoLeader or ErrorCode.NoCluster or ErrorCode.TryAgain =>
             CreateException(CallFailure.NotTaken, status.Detail, e),
         { StatusCode: StatusCode.Unavailable } => CreateException(CallFailure.Unavailable, GetMessage(e), e),
 
@@ -237,10 +188,11 @@ internal sealed class Endpoint : IDisposable
         {
             Address = Address, IsLasting = ForeignResponse.GetHttpStatus(e) is not null,
         },
-        { StatusCode: StatusCode.PermissionDenied } status when status.Detail.StartsWith(ActorQuorumPrefix, StringComparison.Ordinal) =>
+
+        // A refusal that is about the user has one of etcd's texts.
+        { StatusCode: StatusCode.PermissionDenied } status when code == ErrorCode.NotOfEtcd =>
             CreateException(CallFailure.WrongEndpoint, status.Detail, e),
-        var status
-            when status.Detail.StartsWith(InternalErrorPrefix, StringComparison.Ordinal) || ForeignResponse.GetHttpStatus(e) >= 500 =>
+        var status when code == ErrorCode.Internal || ForeignResponse.GetHttpStatus(e) >= 500 =>
             CreateException(CallFailure.Unavailable, status.Detail, e),
         _ => CreateException(CallFailure.Refused, GetMessage(e), e),
     };

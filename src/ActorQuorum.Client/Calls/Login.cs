@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using Grpc.Core;
@@ -46,10 +47,6 @@ internal sealed class Login(string name, string password, TimeProvider time)
     /// <summary>A health check needs no login, and must work on a node that cannot log anyone in.</summary>
     public static bool IsNeededFor(string method) =>
         method != EtcdMethods.Authenticate.FullName && method != "/grpc.health.v1.Health/Check";
-
-    /// <summary>Whether an error means that the request had no effect, and that the client must log in again.</summary>
-    public static bool IsRejection(string error) =>
-        error is EtcdErrors.BadToken or EtcdErrors.OldCredentials or EtcdErrors.NoUser;
 
     /// <summary>Returns the token for the next call, or null if the cluster does not use authentication.</summary>
     /// <remarks>A refused login counts only if <paramref name="isStranger"/> says that the node is of the client's cluster.</remarks>
@@ -102,7 +99,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
     /// <param name="countAtStart"><see cref="Count"/> when the call began. The token of a later login is kept.</param>
     public bool ResetIfRejected(string error, long countAtStart = long.MaxValue)
     {
-        if (!IsRejection(error)) return false;
+        if (!EtcdErrors.NeedsLogin(error)) return false;
         lock (_gate)
             if (Count <= countAtStart)
                 _issued = null;

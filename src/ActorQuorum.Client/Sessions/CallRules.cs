@@ -49,11 +49,17 @@ internal readonly record struct CallRules(Repetition Repetition, Deadline Deadli
     /// <summary>Whether a stream calls <see cref="Session.AdmitAsync"/> itself, because it must see each failure.</summary>
     public bool AdmitsItself { get; init; }
 
+    /// <summary>The caller's key for a write, or null.</summary>
+    public byte[]? IdempotencyKey { get; init; }
+
     /// <summary>The endpoint at which the first attempt has already begun, or null.</summary>
     public Endpoint? First { get; init; }
 
     public static CallRules Read(TimeSpan timeout, Supervision supervision = Supervision.None) =>
         new(Repetition.Harmless, Deadline.After(timeout), supervision);
+
+    public static CallRules Write(TimeSpan timeout, Supervision supervision) =>
+        new(Repetition.Numbered, Deadline.After(timeout), supervision) { NeedsLeader = true };
 
     /// <summary>For a write that cannot have a number.</summary>
     public static CallRules WriteOnce(Deadline deadline) => new(Repetition.AfterNoEffect, deadline) { NeedsLeader = true };

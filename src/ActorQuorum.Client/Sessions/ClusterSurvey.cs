@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using Grpc.Core;
@@ -106,7 +107,8 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
             var attempt = new SupervisedAttempt<MemberListResponse>(session, endpoint, Endpoint.AskForCluster, question);
             return SeenCluster.From(endpoint.Address, await attempt.RunAsync(cancellationToken).AnyContext());
         }
-        catch (CallFailedException e) when (e.Failure is CallFailure.Refused or CallFailure.WrongEndpoint || e.LacksMethod)
+        catch (CallFailedException e)
+            when (e.Code != ErrorCode.OldToken && (e.Failure is CallFailure.Refused or CallFailure.WrongEndpoint || e.LacksMethod))
         {
             Volatile.Write(ref _refusedAt, Scheduler.Time.GetTimestamp());
             return null;

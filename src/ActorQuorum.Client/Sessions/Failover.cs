@@ -25,12 +25,15 @@ internal abstract record Step
     /// <summary>Wait, because every endpoint has failed.</summary>
     public sealed record Pause(TimeSpan Time) : Step;
 
+    /// <summary>Give the write a number in a new session. The old one has expired, and no attempt has had an effect.</summary>
+    public sealed record Renumber : Step;
+
     public sealed record GiveUp(CallFailedException Failure) : Step;
 }
 
 /// <summary>
 /// The policy for every call and stream of a client: where it goes next, when it is repeated, and with which error it ends. Results go in,
-/// and steps come out. The <see cref="Session"/> does the I/O.
+/// and steps come out. The <see cref="CallRunner"/> does the I/O.
 /// </summary>
 /// <remarks>
 /// A round offers the call to each endpoint. It has up to three passes: the endpoints that answer a quick probe, those that need a longer
@@ -54,6 +57,8 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     private CallFailedException? _lastFailure;
     private CallFailedException? _final;
     private bool _hasProgressed;
+    private bool _needsNumber;
+    private bool _hasNewLogin;
 
     private enum Pass
     {
@@ -81,6 +86,12 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     {
         if (_final is not null) return new Step.GiveUp(_final);
         if (Unanswered is not null && Elapsed >= Limit) return new Step.GiveUp(Conclude());
+        if (_needsNumber)
+        {
+            _needsNumber = false;
+            return new Step.Renumber();
+        }
+
         if (_next is { } chosen) return Send(chosen);
         if (_round is null && _previousRound is not null && !IsStream && Elapsed + (s_minRound / 2) > Limit && Unanswered is null)
             return new Step.GiveUp(Conclude());
@@ -107,13 +118,14 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     public void OnFailed(Endpoint endpoint, CallFailedException failure)
     {
         if (_hasProgressed) Restart();
-        if (rules.Repetition == Repetition.Numbered && IsFinalForWrite(failure))
+        if (CanMend(endpoint, failure))
         {
-            // The session has forgotten whether the earlier attempt took effect.
-            var isInDoubt = Unanswered is not null && failure.Message == EtcdErrors.SessionExpired;
-            _final = isInDoubt ? new(CallFailure.AnswerLost, failure.Message, failure) { Address = failure.Address } : failure;
+            _next = endpoint;
             return;
         }
+
+        if (rules.Repetition == Repetition.Numbered) _final = FindEndOfWrite(failure);
+        if (_final is not null) return;
 
         if (rules.Repetition == Repetition.Numbered && failure.MayHaveEffect) Unanswered = failure;
         if (Unanswered is null && !CanRepeat(failure)) _final = failure;
@@ -132,9 +144,24 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         _ => false,
     };
 
-    private bool IsFinalForWrite(CallFailedException failure) =>
-        failure.IsFromStateMachine || failure.HasTakenEffect || failure.Message == EtcdErrors.SessionExpired
-        || (rules.IsNewMethod && failure.LacksMethod);
+    /// <summary>Whether the same node would take the call with a new token, or with a new number.</summary>
+    private bool CanMend(Endpoint endpoint, CallFailedException failure)
+    {
+        var isRefusal = !IsStream && failure.Failure != CallFailure.AnswerLost;
+        _hasNewLogin = isRefusal && !_hasNewLogin && endpoint.Login is not null && EtcdErrors.NeedsLogin(failure.Message);
+        _needsNumber = isRefusal && rules.Repetition == Repetition.Numbered && failure.Code == ErrorCode.SessionExpired
+            && Unanswered is null;
+        return _hasNewLogin || _needsNumber;
+    }
+
+    private CallFailedException? FindEndOfWrite(CallFailedException failure) => failure switch
+    {
+        // The cluster has forgotten whether an earlier attempt took effect.
+        { Code: ErrorCode.SessionExpired } => new(CallFailure.AnswerLost, failure.Message, failure) { Address = failure.Address },
+        { LacksMethod: true } when rules.IsNewMethod => CallFailedException.UpgradeNeeded(),
+        { IsFromStateMachine: true } or { Code: ErrorCode.TookEffect } => failure,
+        _ => null,
+    };
 
     private Step.Send Send(Endpoint endpoint)
     {

@@ -36,7 +36,7 @@ internal sealed class SupervisedAttempt<T>(
     public async Task<T> RunAsync(CancellationToken cancellationToken)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var call = endpoint.CallWithLoginAsync((node, options) => _original = start(node, options), rules.Deadline, ended.Token);
+        var call = endpoint.CallAsync((node, options) => _original = start(node, options), rules.Deadline.Remaining, ended.Token);
         await ((Task)call).WaitAsync(s_patience, Scheduler.Time, CancellationToken.None).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         try
         {
@@ -129,7 +129,7 @@ internal sealed class SupervisedAttempt<T>(
         try
         {
             endpoint.Login?.PassOverSlowAttempt(endpoint.Calls);
-            decided.TrySetResult(await endpoint.CallWithLoginAsync(start, rules.Deadline, cancellationToken).AnyContext());
+            decided.TrySetResult(await endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken).AnyContext());
         }
         catch (CallFailedException e) when (e.Failure == CallFailure.Refused && !IsDueToOriginal(e))
         {
@@ -146,5 +146,6 @@ internal sealed class SupervisedAttempt<T>(
     }
 
     /// <summary>Whether the original may have taken the room for this call, or a result that was too large to keep.</summary>
-    private static bool IsDueToOriginal(CallFailedException e) => e.Status?.StatusCode == StatusCode.ResourceExhausted || e.HasTakenEffect;
+    private static bool IsDueToOriginal(CallFailedException e) =>
+        e.Status?.StatusCode == StatusCode.ResourceExhausted || e.Code == ErrorCode.TookEffect;
 }

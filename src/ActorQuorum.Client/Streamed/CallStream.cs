@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
@@ -216,7 +217,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
                 if (!_open.Remove(answer.Id, out var call)) continue;
 
                 // The next attempt needs another node, or a new token.
-                _isClosing |= answer.Code != 0 && (answer.Code == (int)StatusCode.Unavailable || Login.IsRejection(answer.Error));
+                _isClosing |= answer.Code != 0 && (answer.Code == (int)StatusCode.Unavailable || EtcdErrors.NeedsLogin(answer.Error));
                 if (answer.Code == 0) call.End(answer.IsDeclined ? null : answer.Response, error: null);
                 else call.End(answer: null, ToException(answer));
             }

@@ -7,6 +7,9 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Streamed;
 
+/// <summary>A request whose method has raw messages.</summary>
+internal readonly record struct RawCall(CommandKind Kind, Method<ByteString, ByteString> Method, ByteString Request);
+
 /// <summary>
 /// Sends the small calls for one node. While they overlap, it keeps a <see cref="CallStream"/> open for their first attempts.
 /// </summary>
@@ -31,19 +34,20 @@ internal sealed class SmallCalls(CallInvoker calls)
 
     public bool HasStream => Volatile.Read(ref _stream) is { IsReady: true, IsClosing: false };
 
-    /// <summary>Returns null if the call must use its own method. <paramref name="number"/> is empty for a read.</summary>
-    public OpenCall? TryStream(in RawCall call, ByteString number, TimeSpan timeout, CancellationToken cancellationToken)
+    /// <summary>Returns null if the call must use its own method. <paramref name="number"/> is null for a read.</summary>
+    public OpenCall? TryStream(in RawCall call, byte[]? number, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (Volatile.Read(ref _stream) is not { } stream || !CanStream(call)) return null;
         if (call.Kind == CommandKind.Range && SkipsRead(call.Request)) return null;
-        return stream.TryStart(call.Kind, call.Request, number, timeout, cancellationToken);
+        var encoded = number is null ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(number);
+        return stream.TryStart(call.Kind, call.Request, encoded, timeout, cancellationToken);
     }
 
     /// <summary>Awaits the streamed attempt, if there is one. If there is none or the node declines it, uses the call's method.</summary>
     public AsyncUnaryCall<ByteString> Start(in RawCall call, OpenCall? begun, CallOptions options)
     {
-        // Only a server without write sessions gets a write without a number, and such a server has no streams either.
-        var wantsStream = CanStream(call) && (call.Kind == CommandKind.Range || options.Headers is not null);
+        // A stream carries a write only if its number is its one header. A server without write sessions has no streams either.
+        var wantsStream = CanStream(call) && (call.Kind == CommandKind.Range || options.Headers is { Count: 1 });
         if (begun is null && !wantsStream) return calls.AsyncUnaryCall(call.Method, null, options, call.Request);
         var unary = new UnaryAttempt();
         return new(

@@ -9,7 +9,7 @@ internal static class WatchErrors
 {
     public static QuorumException Refused(Endpoint endpoint, KeyInterval keys, string reason, Exception? cause)
     {
-        if (reason == EtcdErrors.TooManyRequests)
+        if (EtcdErrors.Read(reason) == ErrorCode.TooManyRequests)
         {
             return new(
                 QuorumError.Overloaded,

@@ -124,7 +124,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         {
             // The pulse finds a silent node, so the stream needs no probes.
             var rules = new CallRules(Repetition.Stream, Deadline.After(patience)) { SkipsProbes = true, AdmitsItself = true };
-            await session.StreamAsync(AttemptAsync, rules, Scheduler.Time, CancellationToken.None).AnyContext();
+            await session.Runner.StreamAsync(AttemptAsync, rules, Scheduler.Time, CancellationToken.None).AnyContext();
         }
         catch (CallFailedException outage)
         {
@@ -249,7 +249,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private bool TryHandle(Endpoint endpoint, WatchResponse response)
     {
         var id = _atNode.OnResponse(response);
-        if (id == NodeWatches.PingId && response.CancelReason == EtcdErrors.NoLeader)
+        if (id == NodeWatches.PingId && EtcdErrors.Read(response.CancelReason) == ErrorCode.NoLeader)
         {
             _pulse.OnPongWithoutLeader();
             return true;
@@ -263,7 +263,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         if (response.Canceled)
         {
             var reason = WatchProtocol.GetCancelReason(response);
-            if (!watch.HasRetriedLogin && endpoint.Login is { } login && Login.IsRejection(reason))
+            if (!watch.HasRetriedLogin && endpoint.Login is { } login && EtcdErrors.NeedsLogin(reason))
             {
                 if (_successor is null) login.ResetIfRejected(reason);
                 return TryMoveToNewLogin(watch);

@@ -85,6 +85,6 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         var result = Command.IsForLeader(query) && node is IServedNode served
             ? await served.QueryInBatchAsync(query, Consistency.Linearizable, requester: null, cancellationToken)
             : await node.QueryAsync(query, Consistency.Linearizable, cancellationToken);
-        return result.Error == Refusal.NoSuchLease.Error ? null : result.OrThrow();
+        return result.ErrorCode == ErrorCode.NoSuchLease ? null : result.OrThrow();
     }
 }

@@ -120,7 +120,7 @@ internal sealed class StreamedCalls(
     {
         // The unary method waits for memory, sends long answers in pieces, and knows what a missing user means on a node that is behind.
         var isTooLarge = result.Payload.Length > MemoryBudget.SmallBytes || result.Error == Refusal.NoMemory.Error;
-        if ((kind == CommandKind.Range && isTooLarge) || result.Error == EtcdErrors.NoUser) return new() { IsDeclined = true };
+        if ((kind == CommandKind.Range && isTooLarge) || result.ErrorCode == ErrorCode.NoUser) return new() { IsDeclined = true };
         if (!result.IsSuccess) return new() { Code = result.Code, Error = result.Error };
         if (kind == CommandKind.Append)
             return new() { Response = new JournalResponse { Refused = UnsafeByteOperations.UnsafeWrap(result.Payload) }.ToByteString() };

@@ -127,7 +127,7 @@ internal sealed class PendingRequests(Replica node)
     /// </summary>
     public bool HandleExpiry(Request request, CommandResult result)
     {
-        if (result.Error != EtcdErrors.SessionExpired) return false;
+        if (result.ErrorCode != ErrorCode.SessionExpired) return false;
         if (request.MayBeApplied)
         {
             Fail(request, QuorumError.OutcomeUnknown, "the write session expired before the retry; read the data before you retry again");

@@ -1,5 +1,5 @@
 using System.Globalization;
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Grpc.Core;

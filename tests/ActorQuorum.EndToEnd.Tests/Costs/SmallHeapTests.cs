@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Etcd;
 using Google.Protobuf;

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.EndToEnd.Tests.Deployment;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Etcd;

@@ -37,7 +37,7 @@ internal sealed class ReleasedCode(string folder) : AssemblyLoadContext
             .Concat(["System", "System.Collections.Generic"]).Distinct().Select(name => $"using {name};");
         var body = File.ReadLines(Path.Combine(SourceTree.Root, Source)).SkipWhile(line => line.Length > 0);
         var runtime = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Where(path => Path.GetFileName(path).StartsWith("System.", StringComparison.Ordinal));
+            .Where(path => Path.GetFileName(path).StartsWith("System.", StringComparison.Ordinal) && File.Exists(path));
         var references = runtime.Concat(libraries.Select(library => library.Location));
         using var compiled = new MemoryStream();
         var result = CSharpCompilation.Create(

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Server.Tests.Auth;
 using ActorQuorum.Server.Tests.Endpoints;
 using Google.Protobuf;

@@ -1,5 +1,5 @@
 using ActorQuorum.Client;
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Tests.Endpoints;
 using ActorQuorum.Stores;

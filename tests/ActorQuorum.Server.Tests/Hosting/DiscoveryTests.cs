@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.AspNetCore.Discovery;
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
 using Grpc.Net.Client;

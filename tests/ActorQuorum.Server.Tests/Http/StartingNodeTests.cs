@@ -1,5 +1,6 @@
 using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using Google.Protobuf;

@@ -28,7 +28,7 @@ internal static class StatusCommand
             using var etcd = client.Connect(parsed);
             var rows = await Task.WhenAll(etcd.Endpoints.Select(endpoint => GetRowAsync(etcd, endpoint)));
             Print(rows, client.Format(parsed));
-            if (rows.All(row => row.Status is null) && rows.Any(row => row.Reason == EtcdClient.NoUserMessage))
+            if (rows.All(row => row.Status is null) && rows.Any(row => EtcdErrors.NeedsLogin(row.Reason)))
                 throw new CommandFailedException(ExitCode.Failed, EtcdClient.NoUserAdvice);
             ThrowIfSeveralClusters(rows);
             return GetExitCode(rows);

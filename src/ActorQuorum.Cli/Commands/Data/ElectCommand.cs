@@ -43,14 +43,8 @@ internal static class ElectCommand
                 return ExitCode.Ok;
             }
 
-            await using var candidate = await session.StartAsync(parsed, client, $"the election {election}");
-            var request = new CampaignRequest
-            {
-                Name = keys.ToStoredKey(election), Value = ByteString.CopyFromUtf8(proposal), Lease = candidate.Lease.Id,
-            };
-            var key = await candidate.AcquireAsync(
-                keys, election, (node, options) => node.Election.CampaignAsync(request, options), response => response.Leader.Key,
-                Timeout.InfiniteTimeSpan);
+            await using var candidate = session.Create(parsed, client, $"the election {election}", proposal);
+            var key = await candidate.AcquireAsync(keys, election, Timeout.InfiniteTimeSpan);
             if (key is null) return ExitCode.Failed;
             output.Print(key, isCount: false, isValueOnly: false);
             await candidate.HoldAsync();

@@ -6,7 +6,6 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Locks;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Locks;
-using ActorQuorum.Server.Etcd.Wire.V3Election;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Commands.Data;
@@ -38,18 +37,8 @@ internal static class LockCommand
         command.SetAction(async (parsed, _) =>
         {
             var (keys, lockName) = (space.GetValue(parsed), parsed.GetRequiredValue(name));
-            await using var lockSession = await session.StartAsync(parsed, client, $"the lock {lockName}");
-
-            // Locks and elections use the same key layout. Campaign is used because, unlike Lock, it can store the holder's name.
-            var request = new CampaignRequest
-            {
-                Name = keys.ToStoredKey(lockName),
-                Lease = lockSession.Lease.Id,
-                Value = ByteString.CopyFromUtf8(new QuorumLockOptions().Holder),
-            };
-            var key = await lockSession.AcquireAsync(
-                keys, lockName, (node, options) => node.Election.CampaignAsync(request, options),
-                response => response.Leader.Key, wait.GetValue(parsed));
+            await using var lockSession = session.Create(parsed, client, $"the lock {lockName}");
+            var key = await lockSession.AcquireAsync(keys, lockName, wait.GetValue(parsed));
             if (key is null) return ExitCode.Failed;
             if (parsed.GetValue(words) is { Length: > 0 } run)
             {

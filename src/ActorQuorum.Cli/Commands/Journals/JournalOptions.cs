@@ -86,7 +86,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
             catch (Exception e) when (e is QuorumException or UnknownOffsetException or InvalidDataException or StaleRouteException)
             {
                 var advice = etcd.HasLogin ? JournalConnection.NoLoginAdvice : EtcdClient.NoUserAdvice;
-                var message = e.Message.Split(EtcdClient.NoUserMessage) is [var cluster, _] ? cluster + advice : e.Message;
+                var message = e.Message.Split(EtcdErrors.NoUser) is [var cluster, _] ? cluster + advice : e.Message;
                 throw new CommandFailedException(GetExitCode(e), message, e);
             }
         });

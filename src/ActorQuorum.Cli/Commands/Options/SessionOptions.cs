@@ -11,11 +11,11 @@ internal sealed class SessionOptions
 
     public void AddTo(Command command) => command.Add(_timeToLive);
 
-    public Task<LeaseSession> StartAsync(ParseResult parsed, ClientOptions client, string subject)
+    /// <summary>Without a value, the key has the name of this process.</summary>
+    public LeaseSession Create(ParseResult parsed, ClientOptions client, string subject, string? value = null)
     {
-        // Cap each client's timeout at --timeout. The infinite timeout used to wait for the lock is negative, so it is not capped.
+        var timeToLive = _timeToLive.GetValue(parsed);
         var limit = client.Timeout(parsed);
-        return LeaseSession.StartAsync(
-            timeout => client.Connect(parsed, timeout < limit ? timeout : limit), _timeToLive.GetValue(parsed), subject);
+        return new(client.Connect(parsed, timeToLive < limit ? timeToLive : limit), new() { Command = (timeToLive, value) }, subject);
     }
 }

@@ -84,22 +84,18 @@ public sealed class LockTests(OneNode server) : IClassFixture<OneNode>
         await using var holder = Lock("slow");
         await holder.WaitForOutputAsync("slow/");
         await using var silent = BrokenServer.Silent();
-        var reads = 0;
-        await using var session = await LeaseSession.StartAsync(Connect, TimeSpan.FromSeconds(60), "the lock slow");
-        var request = new LockRequest { Name = ByteString.CopyFromUtf8("slow"), Lease = session.Lease.Id };
-        var acquisition = session.AcquireAsync(
-            Keyspace.Default, "slow", (node, options) => node.Lock.LockAsync(request, options),
-            response => response.Key, Timeout.InfiniteTimeSpan);
-        await Eventually.HoldsAsync("the client looks up the wait reason", () => Volatile.Read(ref reads) == 1, () => $"{reads} reads");
+        using var hung = new EtcdClient([silent.Address], TimeSpan.FromHours(1));
+        await using var session = new LeaseSession(
+            new([_cluster.Endpoints], TimeSpan.FromMinutes(1)), new() { TimeToLive = TimeSpan.FromMinutes(1) }, "the lock slow")
+        {
+            Holders = hung.Store(),
+        };
+        var acquisition = session.AcquireAsync(Keyspace.Default, "slow", Timeout.InfiniteTimeSpan);
+        await Eventually.HoldsAsync("the client looks up the wait reason", () => hung.Endpoints[0].Link.Channel.HasEverConnected, () => "");
 
         Signals.Send(holder.Id, Signals.Interrupt);
 
         (await acquisition.WaitAsync(TimeSpan.FromMinutes(2))).ShouldNotBeNull();
-
-        // The first read (the wait reason) hangs for longer than the test waits. The second (the acquired key) goes to the cluster.
-        EtcdClient Connect(TimeSpan timeout) => timeout == TimeSpan.FromSeconds(5) && Interlocked.Increment(ref reads) == 1
-            ? new EtcdClient([silent.Address], TimeSpan.FromHours(1))
-            : new EtcdClient([_cluster.Endpoints], timeout);
     }
 
     [Fact]

@@ -10,7 +10,7 @@ using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
 namespace ActorQuorum.Server.Tests.Clients;
 
 /// <summary>A busy client sends its calls over one stream, and to the leader.</summary>
-public sealed class ShortWayTests
+public sealed class BusyClientTests
 {
     private const int Callers = 16;
 

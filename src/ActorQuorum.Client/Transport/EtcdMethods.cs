@@ -4,7 +4,7 @@ using ActorQuorum.Scheduling;
 using Google.Protobuf;
 using Grpc.Core;
 
-namespace ActorQuorum.Client.Calls;
+namespace ActorQuorum.Client.Transport;
 
 /// <summary>The methods that the client calls. Most belong to etcd's API.</summary>
 internal static class EtcdMethods

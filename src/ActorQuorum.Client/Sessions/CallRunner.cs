@@ -1,0 +1,229 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Streamed;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Client.Sessions;
+
+/// <summary>Sends the calls and streams of a session. It repeats one only as a step of the call's <see cref="Failover"/>.</summary>
+internal sealed class CallRunner(Session session)
+{
+    private readonly WriteNumbers _numbers = new(session);
+
+    /// <summary>Sends a request until an endpoint answers it. After a cancellation, a write may still take effect.</summary>
+    /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
+    public Task<T> CallAsync<T>(
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, CancellationToken cancellationToken = default) =>
+        rules.Repetition == Repetition.Numbered
+            ? WriteAsync(start, rules, number: null, cancellationToken)
+            : RunAsync(start, rules, renumber: null, cancellationToken);
+
+    /// <summary>Also begins on the node's stream if there is one. Nearly all such calls end before they need a policy.</summary>
+    public async Task<ByteString> CallAsync(RawCall call, CallRules rules, CancellationToken cancellationToken)
+    {
+        var isWrite = rules.Repetition == Repetition.Numbered;
+        var node = rules.IdempotencyKey is null && session.Responsive is { Small.HasStream: true } responsive ? responsive : null;
+        using var number = isWrite && node is not null ? _numbers.TryBegin() : null;
+        var begun = isWrite && number is null
+            ? null
+            : node?.Small.TryStream(call, number?.Bytes, rules.Deadline.Timeout, cancellationToken);
+        if (begun is not null)
+        {
+            using (begun.CancelWith(cancellationToken)) await begun.Task.AnyContext();
+            if (begun.Answer is { } answer && !session.Home.IsStranger(AnswerHeaders.FindClusterId(answer, rules)))
+            {
+                session.OnAnswered(node!, rules.NeedsLeader);
+                return answer;
+            }
+
+            rules = rules with { First = node };
+        }
+
+        var start = Continue(call, begun);
+        return await (isWrite ? WriteAsync(start, rules, number, cancellationToken) : CallAsync(start, rules, cancellationToken))
+            .AnyContext();
+    }
+
+    /// <summary>Runs a call without a deadline, and begins it again at another endpoint, or on a new connection, when it breaks.</summary>
+    /// <param name="serve">Makes one attempt. It throws a <see cref="CallFailedException"/> to get another.</param>
+    /// <param name="rules">The rules for <paramref name="serve"/>.</param>
+    /// <param name="clock">Measures the timeout.</param>
+    /// <param name="cancellationToken">Cancels the probes and pauses.</param>
+    /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
+    public Task<T> StreamAsync<T>(
+        Func<StreamAttempt, Task<T>> serve, CallRules rules, TimeProvider clock, CancellationToken cancellationToken)
+    {
+        var failover = new Failover(rules, session, clock);
+        return RunAsync(failover, AttemptStreamAsync, renumber: null, cancellationToken);
+
+        async Task<T> AttemptStreamAsync(Endpoint endpoint)
+        {
+            var attempt = new StreamAttempt(endpoint, () => OnStreamWorks(endpoint, failover));
+            try
+            {
+                if (!rules.AdmitsItself) await session.AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
+                return await serve(attempt).AnyContext();
+            }
+            finally
+            {
+                attempt.End();
+            }
+        }
+    }
+
+    /// <summary>Returns a function that starts an attempt. Its first use awaits <paramref name="begun"/> instead, if set.</summary>
+    private static Func<Endpoint, CallOptions, AsyncUnaryCall<ByteString>> Continue(RawCall call, OpenCall? begun) =>
+        (node, options) => node.Small.Start(call, Interlocked.Exchange(ref begun, null), options);
+
+    private async Task<T> WriteAsync<T>(
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, WriteSession.Write? number, CancellationToken token)
+    {
+        number ??= await _numbers.BeginAsync(rules, token).AnyContext();
+        if (number is null) rules = rules with { Repetition = Repetition.AfterNoEffect, Supervision = Supervision.None };
+        try
+        {
+            return await RunAsync(number is null ? start : StartWithNumber, rules, RenumberAsync, token).AnyContext();
+        }
+        finally
+        {
+            number?.Dispose();
+        }
+
+        AsyncUnaryCall<T> StartWithNumber(Endpoint node, CallOptions options)
+        {
+            var metadata = new Metadata { { WriteEnvelope.NumberHeader, number!.Bytes } };
+            if (rules.IdempotencyKey is { } key) metadata.Add(WriteEnvelope.BinaryKeyHeader, key);
+            return start(node, options.WithHeaders(metadata));
+        }
+
+        async Task RenumberAsync()
+        {
+            _numbers.OnExpired(number!);
+            number = await _numbers.BeginAsync(rules, token).AnyContext() ?? throw CallFailedException.UpgradeNeeded();
+        }
+    }
+
+    private Task<T> RunAsync<T>(
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, Func<Task>? renumber, CancellationToken cancellationToken)
+    {
+        var failover = new Failover(rules with { First = rules.First ?? session.Responsive }, session, Scheduler.Time);
+        return RunAsync(failover, endpoint => AttemptAsync(endpoint, start, rules, cancellationToken), renumber, cancellationToken);
+    }
+
+    private async Task<T> RunAsync<T>(
+        Failover failover, Func<Endpoint, Task<T>> attempt, Func<Task>? renumber, CancellationToken cancellationToken)
+    {
+        var stay = session.Home.Stay;
+        try
+        {
+            while (true)
+            {
+                // A write that may have taken effect in one cluster is not repeated in the next.
+                if (failover.Unanswered is null) stay = session.Home.Stay;
+                else if (stay.HasEnded) throw failover.Unanswered;
+                session.FollowSettings();
+                switch (failover.Next())
+                {
+                    case Step.Send(var endpoint):
+                        try
+                        {
+                            return await attempt(endpoint).AnyContext();
+                        }
+                        catch (CallFailedException failure)
+                        {
+                            failover.OnFailed(endpoint, failure);
+                        }
+
+                        break;
+                    case Step.Probe(var endpoint, var timeout):
+                        await ProbeAsync(failover, endpoint, timeout, cancellationToken).AnyContext();
+                        break;
+                    case Step.Pause(var time):
+                        session.Outage = failover.Outage ?? session.Outage;
+                        session.Home.OnOutage();
+                        await Task.Delay(time, Scheduler.Time, cancellationToken).AnyContext();
+                        break;
+                    case Step.Renumber:
+                        await renumber!().AnyContext();
+                        break;
+                    case Step.GiveUp(var failure):
+                        if (failure.Failure == CallFailure.NoQuorum) session.Outage = failure;
+                        throw failure;
+                }
+            }
+        }
+        catch (ObjectDisposedException) when (failover.Unanswered is { } unanswered)
+        {
+            throw unanswered;
+        }
+    }
+
+    private async Task<T> AttemptAsync<T>(
+        Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, CancellationToken cancellationToken)
+    {
+        session.Current = endpoint;
+        try
+        {
+            await session.AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
+            var answer = await (rules.Supervision == Supervision.None
+                ? endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken)
+                : new SupervisedAttempt<T>(session, endpoint, start, rules).RunAsync(cancellationToken)).AnyContext();
+            if (session.Home.IsStranger(AnswerHeaders.FindClusterId(answer, rules))) throw AnswerHeaders.FromStranger(endpoint, rules);
+            session.OnAnswered(endpoint, rules.NeedsLeader);
+            return answer;
+        }
+        catch (Exception e) when (e is not CallFailedException { Failure: CallFailure.Refused })
+        {
+            session.Demote(endpoint);
+
+            // Calls that fail quickly, or have short deadlines, never last until their own check.
+            var wasSent = e is not CallFailedException { Failure: CallFailure.NotSent };
+            if (wasSent && (!session.HasRecentAnswer || e is CallFailedException)) _ = endpoint.Health.CheckAsync();
+            throw;
+        }
+    }
+
+    private async Task ProbeAsync(Failover failover, Endpoint endpoint, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var generation = endpoint.Link.Generation;
+        try
+        {
+            var status = await endpoint.ReadStatusAsync(timeout, cancellationToken: cancellationToken).AnyContext();
+            failover.OnProbed(endpoint, endpoint.Health.OnStatus(status) ? ProbeResult.Ready : ProbeResult.Leaderless, failure: null);
+        }
+        catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.AnswerLost)
+        {
+            session.Demote(endpoint);
+
+            // Near the end of a request, a probe has too little time to judge a connection.
+            if (timeout >= Session.UsualProbeTimeout) endpoint.Link.Replace(generation);
+            var isLate = e.Status?.StatusCode == StatusCode.DeadlineExceeded;
+            failover.OnProbed(endpoint, isLate ? ProbeResult.TimedOut : ProbeResult.Unreachable, e);
+        }
+        catch (CallFailedException e) when (e.Code == ErrorCode.OtherCluster)
+        {
+            session.Demote(endpoint);
+            endpoint.Link.Replace(generation);
+            failover.OnProbed(endpoint, ProbeResult.Unreachable, e);
+        }
+        catch (CallFailedException e)
+        {
+            // The node responds. The call itself will report a refusal.
+            failover.OnProbed(endpoint, e.Failure == CallFailure.NotTaken ? ProbeResult.Leaderless : ProbeResult.Ready, failure: null);
+        }
+        catch (OperationCanceledException)
+        {
+            session.Demote(endpoint);
+            throw;
+        }
+    }
+
+    private void OnStreamWorks(Endpoint endpoint, Failover failover)
+    {
+        failover.OnProgress();
+        session.Outage = null;
+        if (session.IsSearching) session.OnAnswered(endpoint, needsLeader: false);
+    }
+}
