@@ -30,6 +30,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     private readonly GrpcRoutes _routes;
     private readonly GrpcMiddleware _grpc;
     private readonly DirectCalls _direct;
+    private readonly DirectRenewals _renewals;
     private readonly JsonGateway _gateway;
     private readonly MonitorPages _pages;
     private readonly MonitorPages _monitoringPages;
@@ -58,6 +59,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         _routes = _services.BuildRoutes();
         _grpc = new(_node, new(messageLimitBytes, Budget, time), Budget, Instruments, time);
         _direct = new(_node, _grpc, Calls, admin, Budget, Instruments);
+        _renewals = new(_node, _direct, _grpc, Calls, Instruments);
         _gateway = new(_services.Methods, _node, messageLimitBytes, Budget, Instruments, time);
         _pages = new(new(node, Calls), _metrics.Reader, admin);
         _monitoringPages = new(new(node, Calls), _metrics.Reader, admin: null);
@@ -84,6 +86,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         // Only browsers send an Origin header. Check their gRPC calls too, because the host's CORS policy may allow them.
         if (route is not null && (request.Headers.Origin.Count == 0 || _browsers.Validate(request) is null))
             return route.StoreKind is not null ? _direct.HandleAsync(context, route)
+                : route.IsKeepAlive ? _renewals.HandleAsync(context, route)
                 : IsShort(route.Method) ? HandleShortCallAsync(context, route)
                 : HandleLongCallAsync(context, route);
         return IsLongJsonCall(request.Path.Value!) ? HandleLongCallAsync(context, route: null) : HandleShortCallAsync(context, route: null);

@@ -83,6 +83,7 @@ internal sealed class NodeServices : IDisposable
         Withdrawal = new(node, host.Time);
         Handler = new(Access, Startup, Leader, Withdrawal, Errors, _audit);
         Keys = new(node, Access, limits.RequestSizeBytes, _memory, _audit) { MaxTxnOperations = server.MaxTxnOperations };
+        Leases = new(node, Access, _memory, new(Streams.Spare, Math.Max(1, limits.PendingRequests / 4), Clients, Withdrawal));
         _watches = new()
         {
             EventMemory = host.Budget, SpareMemory = Streams.Spare, WatchMemory = Streams.Watches, ProgressPeriod = server.ProgressInterval,
@@ -111,12 +112,13 @@ internal sealed class NodeServices : IDisposable
 
     public KeyValueService Keys { get; }
 
+    public LeaseService Leases { get; }
+
     public void AddTo(IServiceRegistry registry)
     {
-        var keepAlives = new KeepAliveStreams(Streams.Spare, Math.Max(1, _limits.PendingRequests / 4), Clients, Withdrawal);
         var streamed = new StreamedCalls(Keys, _host.Instruments, Errors, _audit, SlowRequests);
         registry.Add(Keys, KeyValueBase.BindService);
-        registry.Add(new LeaseService(_node, Access, _memory, keepAlives), Lease.BindService);
+        registry.Add(Leases, Lease.BindService);
         registry.Add(new WatchService(_node, Access, _watches, _batches, _audit, _host.Time), WatchBase.BindService);
         registry.Add(new ClusterService(_node, Access, _host.IsTls), Cluster.BindService);
         registry.Add(new AuthService(_node, Access, new PasswordQueue()), Etcd.Wire.Auth.BindService);

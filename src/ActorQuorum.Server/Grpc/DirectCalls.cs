@@ -128,7 +128,7 @@ internal sealed class DirectCalls(
     }
 
     /// <summary>A host that traces its requests has an activity, to which Grpc.AspNetCore adds its tags.</summary>
-    private bool IsOrdinary(HttpCall call, out TimeSpan timeout)
+    public bool IsOrdinary(HttpCall call, out TimeSpan timeout)
     {
         timeout = default;
         var headers = call.Http.Request.Headers;

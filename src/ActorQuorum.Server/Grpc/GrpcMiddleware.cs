@@ -99,7 +99,7 @@ internal sealed class GrpcMiddleware(
             }
             else
             {
-                if (route.Method.Name == nameof(LeaseService.LeaseKeepAlive)) reset = QuietReset.Install(context);
+                if (route.IsKeepAlive) reset = QuietReset.Install(context);
                 await using var supervision = node.Leader.Supervise(call);
                 await route.HandleAsync(context);
             }

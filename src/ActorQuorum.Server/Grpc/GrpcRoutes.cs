@@ -15,6 +15,8 @@ internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync, Me
 {
     public bool IsLogin { get; } = CallAccess.IsLogin(Method);
 
+    public bool IsKeepAlive { get; } = Method.Name == nameof(LeaseService.LeaseKeepAlive);
+
     /// <summary>The kind of request, if the method belongs to the KV service.</summary>
     public CommandKind? StoreKind { get; } = KeyValueBase.GetKind(Method);
 }

@@ -93,6 +93,9 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
         }
     }
 
+    public Task<LeaseKeepAliveResponse>? TryRenew(Renew renew, long id, CancellationToken cancellationToken) =>
+        _renewals.Wait(0, cancellationToken) ? RenewAsync(renew, id, cancellationToken) : null;
+
     private async Task<LeaseKeepAliveResponse> RenewAsync(Renew renew, long id, CancellationToken cancellationToken)
     {
         try

@@ -38,6 +38,10 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         ServerCallContext context) =>
         keepAlives.ServeAsync(requestStream, responseStream, context, (id, token) => KeepAliveAsync(id, access.GetCaller(context), token));
 
+    /// <summary>Renews a lease outside a stream. Returns null if the renewal would have to wait for others.</summary>
+    public Task<LeaseKeepAliveResponse>? TryKeepAlive(long lease, ClientCall call, CancellationToken cancellationToken) =>
+        keepAlives.TryRenew((id, token) => KeepAliveAsync(id, access.GetCaller(call), token), lease, cancellationToken);
+
     public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request, ServerCallContext context)
     {
         var caller = access.GetCaller(context);

@@ -39,6 +39,20 @@ public sealed class ValueCacheTests
     }
 
     [Fact]
+    public void The_cache_shrinks_and_grows_with_its_store()
+    {
+        foreach (var storeBytes in new[] { 100_000, 30_000, 60_000, 30_000, 100_000 })
+        {
+            _cache.FitTo(storeBytes);
+            _cache.UsedBytes.ShouldBeLessThan((2 * storeBytes) + (SizeBytes / 6));
+            for (var i = 0; i < 1000; i++) Add(1000);
+
+            _cache.UsedBytes.ShouldBeInRange(2 * storeBytes, (2 * storeBytes) + (SizeBytes / 6));
+            Enumerable.Range(0, _lengths.Count).TakeLast(storeBytes / 1000).ShouldAllBe(location => Has(location));
+        }
+    }
+
+    [Fact]
     public void A_value_that_is_read_often_stays()
     {
         for (var i = 0; i < 2000; i++)

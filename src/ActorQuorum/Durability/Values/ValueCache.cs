@@ -16,6 +16,7 @@ namespace ActorQuorum.Durability.Values;
 internal sealed class ValueCache
 {
     private const int MinBlocks = 16;
+    private const int MinUsedBlocks = 4;
     private const int MaxBlockBytes = 2 << 20;
     private const int SlotBytes = 16;
     private const int LineBytes = 64;
@@ -38,30 +39,48 @@ internal sealed class ValueCache
     private long _start;
     private long _end;
 
+    /// <summary>The part of the ring that may be in use, in whole blocks.</summary>
+    private long _limitBytes;
+
     /// <summary>The slots take at most an eighth of the size, and the blocks the rest.</summary>
     public ValueCache(long sizeBytes)
     {
         _start = _end = _blockBytes = (int)Math.Clamp(sizeBytes / MinBlocks, 1, MaxBlockBytes);
         _maxSlots = 1 << BitOperations.Log2((ulong)Math.Clamp(sizeBytes / 8 / SlotBytes, Ways, 1 << 28));
         _blocks = new byte[Math.Max(0, sizeBytes - ((long)_maxSlots * SlotBytes)) / _blockBytes][];
+        _limitBytes = (long)_blocks.Length * _blockBytes;
         _offered = new long[Math.Max(1, _maxSlots / SlotsPerOffer)];
     }
 
-    public long UsedBytes => Math.Min(RingBytes, (_end - 1) / _blockBytes * _blockBytes) + ((long)_slots.Length * SlotBytes);
+    public long UsedBytes => ((_end - _start + _blockBytes - 1) / _blockBytes * _blockBytes) + ((long)_slots.Length * SlotBytes);
 
-    private long RingBytes => (long)_blocks.Length * _blockBytes;
+    private bool IsFull => Volatile.Read(ref _end) - Volatile.Read(ref _start) + _blockBytes > _limitBytes;
 
-    private bool IsFull => Volatile.Read(ref _end) > RingBytes;
+    /// <summary>
+    /// Uses at most twice the size of the store, and frees the oldest blocks. All that can be read then fits in the newer half, so more
+    /// room would only keep what was compacted.
+    /// </summary>
+    public void FitTo(long storeBytes)
+    {
+        var limitBytes = Math.Min(_blocks.Length, Math.Max(MinUsedBlocks, (2 * storeBytes / _blockBytes) + 1)) * _blockBytes;
+        if (limitBytes == _limitBytes) return;
+        lock (_gate)
+        {
+            _limitBytes = limitBytes;
+            while (_end - _start > limitBytes) TakeOldestBlock();
+        }
+    }
 
     /// <summary>After a miss, <paramref name="into"/> has arbitrary bytes.</summary>
     public bool TryCopy(long location, Span<byte> into)
     {
         var position = Find(location);
         if (position < Volatile.Read(ref _start)) return false;
-        GetBytes(position, into.Length).CopyTo(into);
+        if (GetBlock(position, out var offset) is not { } block) return false;
+        block.AsSpan(offset, into.Length).CopyTo(into);
         Volatile.ReadBarrier();
         if (position < Volatile.Read(ref _start)) return false;
-        if (Volatile.Read(ref _end) - position <= RingBytes / 2 || !IsFull || !_gate.TryEnter()) return true;
+        if (Volatile.Read(ref _end) - position <= _limitBytes / 2 || !IsFull || !_gate.TryEnter()) return true;
         try
         {
             Append(location, into);
@@ -88,8 +107,9 @@ internal sealed class ValueCache
 
         foreach (var location in locations)
         {
-            if (Find(location) is var position && position < _start) continue;
-            var value = (byte*)Unsafe.AsPointer(ref GetBytes(position, 1)[0]);
+            var position = Find(location);
+            if (position < _start || GetBlock(position, out var offset) is not { } block) continue;
+            var value = (byte*)Unsafe.AsPointer(ref block[offset]);
             for (var at = 0; at <= PrefetchedBytes; at += LineBytes) Sse.Prefetch0(value + at);
         }
     }
@@ -143,22 +163,29 @@ internal sealed class ValueCache
         return 0;
     }
 
-    private Span<byte> GetBytes(long position, int length)
+    private ref byte[]? GetBlock(long position, out int offset)
     {
         // Dividing 64 bits by a variable takes longer than copying a small value.
         var block = _blockBytes == MaxBlockBytes ? position / MaxBlockBytes : position / _blockBytes;
         var at = block <= uint.MaxValue ? (uint)block % (uint)_blocks.Length : block % _blocks.Length;
-        return (_blocks[at] ??= new byte[_blockBytes]).AsSpan((int)(position - (block * _blockBytes)), length);
+        offset = (int)(position - (block * _blockBytes));
+        return ref _blocks[at];
+    }
+
+    private byte[]? TakeOldestBlock()
+    {
+        // Readers must see that a block is given up before its bytes change.
+        var oldest = Interlocked.Add(ref _start, _blockBytes) - _blockBytes;
+        return Interlocked.Exchange(ref GetBlock(oldest, out _), null);
     }
 
     private void Append(long location, ReadOnlySpan<byte> value)
     {
         var offset = _end % _blockBytes;
         var position = offset + value.Length > _blockBytes ? _end - offset + _blockBytes : _end;
-
-        // Readers must see that a block is given up before its bytes change.
-        if (position - _start >= RingBytes) Interlocked.Add(ref _start, _blockBytes);
-        value.CopyTo(GetBytes(position, value.Length));
+        var reused = position - _start >= _limitBytes ? TakeOldestBlock() : null;
+        var block = GetBlock(position, out var start) ??= reused ?? new byte[_blockBytes];
+        value.CopyTo(block.AsSpan(start));
         Volatile.Write(ref _end, position + value.Length);
 
         ref var slot = ref ChooseSlot(_slots, location);

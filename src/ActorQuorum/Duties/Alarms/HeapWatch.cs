@@ -34,8 +34,9 @@ internal sealed class HeapWatch : IDuty
 
     public void Tick()
     {
-        if (_node.Memory.Account is not { } account) return;
         var values = _node.View.Values;
+        values?.Cache.FitTo(_context.State.StoreBytes);
+        if (_node.Memory.Account is not { } account) return;
         var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes + values.UpkeepMemoryBytes)
             + Math.Min(_node.View.LogSizeBytes, _node.LogMemoryBytes) + _context.State.View.Index.Older.Found.MaxBytes
             + _node.Store.Index.DeferredBytes;
