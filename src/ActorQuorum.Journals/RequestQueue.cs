@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;

@@ -4,7 +4,7 @@ using ActorQuorum.Core.Voting;
 using ActorQuorum.Hosting;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.RoleScripting;

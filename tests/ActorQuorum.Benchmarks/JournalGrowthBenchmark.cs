@@ -2,7 +2,7 @@ using System.Diagnostics;
 using ActorQuorum.AkkaHosting;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Client;
-using ActorQuorum.Journals;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 using Akka.Actor;

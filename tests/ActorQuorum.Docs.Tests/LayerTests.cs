@@ -39,7 +39,7 @@ public sealed partial class LayerTests
     {
         string[] contract = ["IKeyReader", "IKeyIndex", "IndexSlot", "LiveKeys", "KeySizes", "StoredBytes", "Lease", "LeaseTable"];
         string[] index = ["StateMachine/Index", "StateMachine/Runs", "StateMachine/Merges"];
-        string[] owners = ["StateMachine", "StateMachine/Watches", .. index];
+        string[] owners = ["StateMachine", "StateMachine/Captures", "StateMachine/Views", "StateMachine/Watches", .. index];
 
         FolderGraph.Read("ActorQuorum")
             .Where(use => index.Contains(use.To) && !contract.Contains(use.Used.Split('.')[^1]) && !owners.Contains(use.From))

@@ -7,8 +7,8 @@ using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Formats.Tests.Harness;
-using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine;
+using ActorQuorum.Platform.LocalFiles;
+using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.Voting.Epochs;
 

@@ -2,8 +2,8 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Formats.Tests.Harness;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine;
+using ActorQuorum.Platform.LocalFiles;
+using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.Formats.Tests;

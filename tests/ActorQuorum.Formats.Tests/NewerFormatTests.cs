@@ -1,5 +1,6 @@
 using ActorQuorum.Formats.Tests.Harness;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Voting;
 using ActorQuorum.Voting.Epochs;
 

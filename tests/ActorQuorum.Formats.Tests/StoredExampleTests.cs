@@ -4,7 +4,7 @@ using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Formats.Generator.Answers;
 using ActorQuorum.Formats.Generator.Scenarios;
 using ActorQuorum.Formats.Tests.Harness;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
 using ActorQuorum.Voting;

@@ -4,6 +4,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Fuzz.Tests.Targets;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Watches;

@@ -21,7 +21,7 @@ public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(out
         Bug("reader keeps an old map",
             new Edit(Slicing + "ConfirmedReads.cs", "if (isChecked) request.Revision", "if (request.Limit < 0) request.Revision"),
             new Edit(Slicing + "ConfirmedReads.cs", "current?.Token == share.Token ?", "current is not null ?")),
-        Bug("query overtakes a seal", new Edit(Slicing + "IndexMerge.cs", "_caughtUp.Contains(move.From)", "move.From >= 0")),
+        Bug("query overtakes a seal", new Edit("src/ActorQuorum.Journals/Querying/IndexMerge.cs", "_caughtUp.Contains(move.From)", "move.From >= 0")),
         Bug("recovery passes over lost events",
             new Edit(Slicing + "ChainReader.cs", "is { } problem && !ToleratesHoles", "is { } problem && to < 0")),
         Bug("shared key keeps an erased id", new Edit(Appends + "DeleteBatch.cs", "if (canErase &&", "if (revision < 0 &&")),

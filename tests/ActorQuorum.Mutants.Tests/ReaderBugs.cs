@@ -8,7 +8,7 @@ public sealed class ReaderBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Node = "src/ActorQuorum/";
     private const string Files = Node + "Durability/Snapshots/SnapshotFiles.cs";
-    private const string View = Node + "StateMachine/KeyValueView.cs";
+    private const string View = Node + "StateMachine/Views/KeyValueView.cs";
     private const string Values = Node + "Durability/Values/ValueFiles.cs";
 
     private static readonly ImmutableArray<Mutant> All =

@@ -8,6 +8,7 @@ using ActorQuorum.Proofs;
 using ActorQuorum.Proofs.JournalClusters;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Proofs.SickMinorities;
 using ActorQuorum.Searches.Models;
 using ActorQuorum.Searches.Releases;
 using ActorQuorum.TestKit;

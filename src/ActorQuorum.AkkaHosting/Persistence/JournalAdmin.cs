@@ -1,5 +1,6 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Client;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using Akka.Actor;

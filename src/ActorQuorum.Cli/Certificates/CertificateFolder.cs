@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Platform.Certificates;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Tls;
 
 namespace ActorQuorum.Cli.Certificates;

@@ -2,7 +2,7 @@ using System.Text;
 using ActorQuorum.Cli.Certificates;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Clusters;
 

@@ -2,7 +2,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Doctor;

@@ -1,4 +1,4 @@
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Invocation;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Journals;

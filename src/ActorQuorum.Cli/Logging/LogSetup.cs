@@ -1,6 +1,6 @@
 using System.Text;
 using ActorQuorum.Configuration;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using Serilog;
 using Serilog.Configuration;
 using Serilog.Core;

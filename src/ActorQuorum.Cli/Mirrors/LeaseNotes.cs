@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Mirrors;

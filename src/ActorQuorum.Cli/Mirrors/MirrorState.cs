@@ -4,7 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Mirrors;

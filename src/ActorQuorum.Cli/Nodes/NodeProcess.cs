@@ -1,5 +1,5 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Replicas;
 using ActorQuorum.Server;
 using Microsoft.Extensions.Logging;

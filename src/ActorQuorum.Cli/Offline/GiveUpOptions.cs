@@ -1,7 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.DataDirectories;
-using ActorQuorum.StateMachine;
+using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Cli.Offline;
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Offline;

@@ -7,6 +7,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Server.Debug.Wire;
 using ActorQuorum.Server.Solo.Wire;
 

@@ -1,7 +1,8 @@
-using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine;
+using ActorQuorum.Platform.LocalFiles;
+using ActorQuorum.StateMachine.Captures;
 
 namespace ActorQuorum.Cli.Offline;
 

@@ -2,7 +2,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Offline;
 

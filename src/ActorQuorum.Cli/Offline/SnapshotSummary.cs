@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.EtcdSnapshots;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using Spectre.Console;
 
 namespace ActorQuorum.Cli.Offline;

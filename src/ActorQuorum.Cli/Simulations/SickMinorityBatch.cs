@@ -1,5 +1,5 @@
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Proofs.SickMinorities;
 
 namespace ActorQuorum.Cli.Simulations;
 

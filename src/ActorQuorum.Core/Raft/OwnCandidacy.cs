@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 

@@ -1,3 +1,5 @@
+using ActorQuorum.Core.Raft.Turns;
+
 namespace ActorQuorum.Core.Raft;
 
 /// <content>Commits entries: Raft §5.3 and §5.4.2.</content>

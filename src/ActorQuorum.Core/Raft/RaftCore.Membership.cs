@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 

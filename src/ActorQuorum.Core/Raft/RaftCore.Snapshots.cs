@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 

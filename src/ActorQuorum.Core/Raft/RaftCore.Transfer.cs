@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 

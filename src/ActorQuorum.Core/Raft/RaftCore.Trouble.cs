@@ -1,3 +1,5 @@
+using ActorQuorum.Core.Raft.Turns;
+
 namespace ActorQuorum.Core.Raft;
 
 /// <content>

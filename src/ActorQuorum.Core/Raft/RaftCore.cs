@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
+using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Scheduling;

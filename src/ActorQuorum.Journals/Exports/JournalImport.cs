@@ -1,7 +1,9 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 

@@ -1,5 +1,7 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 

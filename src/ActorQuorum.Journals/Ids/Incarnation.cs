@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 

@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 

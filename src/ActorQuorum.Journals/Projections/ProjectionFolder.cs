@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;

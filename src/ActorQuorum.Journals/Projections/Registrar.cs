@@ -1,4 +1,4 @@
-using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends.Slots;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Projections;

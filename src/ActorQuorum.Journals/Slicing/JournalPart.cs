@@ -1,4 +1,5 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;

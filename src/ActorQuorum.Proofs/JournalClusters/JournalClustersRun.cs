@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Faults;

@@ -1,4 +1,5 @@
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
 using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 

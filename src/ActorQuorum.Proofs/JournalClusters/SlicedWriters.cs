@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Appends;
 using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
 using static ActorQuorum.Proofs.JournalClusters.EventLedger;

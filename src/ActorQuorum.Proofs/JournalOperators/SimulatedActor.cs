@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Proofs.JournalOperators;

@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Turns;
+using ActorQuorum.Proofs.Loads;
 using ActorQuorum.TestKit.Cluster;
 using Google.Protobuf;
 

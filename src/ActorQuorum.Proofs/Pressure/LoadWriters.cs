@@ -1,4 +1,5 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.Proofs.Loads;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster.Programs;
 using Google.Protobuf;

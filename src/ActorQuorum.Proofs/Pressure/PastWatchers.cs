@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Proofs.Loads;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.TestKit.Cluster;

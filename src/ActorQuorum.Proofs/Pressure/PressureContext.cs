@@ -1,4 +1,5 @@
 using ActorQuorum.Core;
+using ActorQuorum.Proofs.Loads;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Programs;

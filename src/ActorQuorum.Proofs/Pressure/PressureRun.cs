@@ -1,4 +1,5 @@
 using ActorQuorum.Platform;
+using ActorQuorum.Proofs.Loads;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Proofs.Loads;
 
 namespace ActorQuorum.Proofs.Pressure;
 

@@ -3,8 +3,8 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Turns;
 using ActorQuorum.Server.Calls;
+using ActorQuorum.StateMachine.Answers;
 using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Watches;

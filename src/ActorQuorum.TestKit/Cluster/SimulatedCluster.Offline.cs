@@ -1,5 +1,5 @@
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.TestKit.Cluster.Invariants.Members;
 
 namespace ActorQuorum.TestKit.Cluster;

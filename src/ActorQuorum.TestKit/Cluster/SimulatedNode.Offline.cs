@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster.Invariants;
 using ActorQuorum.TestKit.Disk;

@@ -1,7 +1,9 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform.Files;
@@ -9,6 +11,7 @@ using ActorQuorum.Remoting;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.TestKit.Cluster.Invariants;
 using ActorQuorum.TestKit.Cluster.Invariants.Disk;

@@ -1,7 +1,7 @@
 using System.Collections.Frozen;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;

@@ -1,8 +1,8 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.TestKit.Cluster;
 

@@ -2,7 +2,7 @@ using ActorQuorum.Actors.Values;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Runs;

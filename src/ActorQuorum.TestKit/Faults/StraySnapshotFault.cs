@@ -1,6 +1,6 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Core;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.TestKit.Cluster;
 using Akka.Actor;
 

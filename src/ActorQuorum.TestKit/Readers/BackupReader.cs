@@ -1,6 +1,7 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Programs;

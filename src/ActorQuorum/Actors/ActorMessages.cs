@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.DataDirectories;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Captures;
 
 namespace ActorQuorum.DataDirectories;
 

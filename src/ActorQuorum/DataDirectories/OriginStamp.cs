@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.DataDirectories;
 

@@ -3,9 +3,10 @@ using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using Google.Protobuf;
 using Member = ActorQuorum.Etcd.Member;
 

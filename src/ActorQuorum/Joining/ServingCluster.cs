@@ -1,7 +1,7 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Joining;

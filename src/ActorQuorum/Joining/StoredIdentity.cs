@@ -1,6 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Joining;
 

@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Etcd;
+using ActorQuorum.Node.Checks;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Turns;
 using ActorQuorum.Replicas;

@@ -1,8 +1,8 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Node;
 

@@ -3,7 +3,7 @@ using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform.Turns;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum;
 

@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using ActorQuorum.Configuration;
 using ActorQuorum.GenericHost;
 using ActorQuorum.Node;
+using ActorQuorum.Node.Checks;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Diagnostics.HealthChecks;

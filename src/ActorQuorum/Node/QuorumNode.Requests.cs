@@ -4,8 +4,8 @@ using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform.Turns;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum;

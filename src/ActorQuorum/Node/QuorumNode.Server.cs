@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
+using ActorQuorum.Node.Checks;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;

@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Lanes;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;

@@ -1,4 +1,4 @@
-using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Encodings;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;

@@ -1,4 +1,5 @@
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Lanes;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;

@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;
 using Akka.Actor;

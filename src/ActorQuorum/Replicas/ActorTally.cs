@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform.Metrics;
 
 namespace ActorQuorum.Replicas;

@@ -1,11 +1,12 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.RoleScripting;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Replicas;

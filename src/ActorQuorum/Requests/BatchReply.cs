@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Requests;
 

@@ -1,7 +1,8 @@
 using System.Diagnostics;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Requests;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Requests;
 

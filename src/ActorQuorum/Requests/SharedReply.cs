@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Requests;
 

@@ -1,6 +1,7 @@
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.StateMachine;
 

@@ -1,7 +1,9 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;

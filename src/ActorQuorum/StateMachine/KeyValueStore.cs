@@ -3,12 +3,14 @@ using System.Diagnostics;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Answers;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.StateMachine.Writes;
 

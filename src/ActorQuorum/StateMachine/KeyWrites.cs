@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Answers;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;

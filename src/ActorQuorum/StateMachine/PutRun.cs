@@ -3,6 +3,7 @@ using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;

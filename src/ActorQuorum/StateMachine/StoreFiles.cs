@@ -1,5 +1,6 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Merges;
 

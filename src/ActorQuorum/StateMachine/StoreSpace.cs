@@ -2,6 +2,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.StateMachine;
 

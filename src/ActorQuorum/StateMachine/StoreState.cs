@@ -1,9 +1,11 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.StateMachine.Writes;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.AkkaHosting.Persistence.Copying;
-using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Proofs.Loads;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;

@@ -1,8 +1,10 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Appends;

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using ActorQuorum.Client;
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
-using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Proofs.Loads;
 using Google.Protobuf;
 using Grpc.Core;
 

@@ -1,7 +1,8 @@
 using ActorQuorum.Client;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
-using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Journals.Writing;
+using ActorQuorum.Proofs.Loads;
 using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Chaos.Pressure;

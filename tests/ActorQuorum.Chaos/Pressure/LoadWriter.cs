@@ -1,5 +1,5 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Proofs.Loads;
 using Google.Protobuf;
 using Grpc.Core;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Proofs.Loads;
 
 namespace ActorQuorum.Chaos.Pressure;
 

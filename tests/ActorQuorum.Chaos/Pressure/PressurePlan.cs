@@ -1,5 +1,5 @@
 using ActorQuorum.Core;
-using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Proofs.Loads;
 
 namespace ActorQuorum.Chaos.Pressure;
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorQuorum.Proofs.Loads;
 using ActorQuorum.Proofs.Pressure;
 using Grpc.Core;
 

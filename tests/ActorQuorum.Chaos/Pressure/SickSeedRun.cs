@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.Client;
-using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Proofs.SickMinorities;
 
 namespace ActorQuorum.Chaos.Pressure;
 

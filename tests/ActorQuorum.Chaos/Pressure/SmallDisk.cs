@@ -1,4 +1,4 @@
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using CliWrap.Buffered;
 
 namespace ActorQuorum.Chaos.Pressure;

@@ -1,3 +1,5 @@
+using ActorQuorum.Core.Raft.Turns;
+
 namespace ActorQuorum.Core.Tests.Harness;
 
 /// <summary>Clusters whose logs start after a snapshot.</summary>

@@ -1,7 +1,8 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using TimePassed = ActorQuorum.Core.Raft.Tick;
+using ActorQuorum.Core.Raft.Turns;
+using TimePassed = ActorQuorum.Core.Raft.Turns.Tick;
 
 namespace ActorQuorum.Core.Tests.Harness;
 

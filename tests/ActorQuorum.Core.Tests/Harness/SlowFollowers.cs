@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Tests.Harness;
 

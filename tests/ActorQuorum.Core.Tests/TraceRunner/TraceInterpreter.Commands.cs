@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.TraceRunner;
@@ -199,7 +200,7 @@ internal sealed partial class TraceInterpreter
     {
         var node = NextLiveNode(command);
         _report.Cause($"{Name(node)} is asked to hand over");
-        Turn(node, Core.Raft.HandOver.Instance);
+        Turn(node, Core.Raft.Turns.HandOver.Instance);
     }
 
     private void Crash(TraceCommand command)
@@ -265,7 +266,7 @@ internal sealed partial class TraceInterpreter
         for (var end = Cluster.Now + limit; Cluster.Now < end && isWaiting();)
         {
             Cluster.Now += CoreCluster.TickTime;
-            Turn(node, Core.Raft.Tick.Instance);
+            Turn(node, Core.Raft.Turns.Tick.Instance);
         }
     }
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.TraceRunner;
@@ -171,7 +172,7 @@ internal sealed partial class TraceInterpreter
             foreach (var node in nodes.Where(n => n.IsUp))
             {
                 _report.CauseOfEffects($"{Name(node)} after {(Cluster.Now - begin).TotalMilliseconds:0}ms");
-                Turn(node, Core.Raft.Tick.Instance);
+                Turn(node, Core.Raft.Turns.Tick.Instance);
             }
 
             if (afterTick is not null && !afterTick()) return;

@@ -1,4 +1,5 @@
 using System.Text;
+using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Tests.TraceRunner;
 

@@ -6,6 +6,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.EndToEnd.Tests.BadInput;

@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Fuzz.Tests.Running;
 using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Lanes;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;

@@ -1,6 +1,7 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Searches.Releases;
 

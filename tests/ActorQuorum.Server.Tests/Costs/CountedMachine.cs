@@ -1,7 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Hosting;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Tests.Values;

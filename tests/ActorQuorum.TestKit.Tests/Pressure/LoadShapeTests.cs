@@ -1,3 +1,4 @@
+using ActorQuorum.Proofs.Loads;
 using ActorQuorum.Proofs.Pressure;
 
 namespace ActorQuorum.TestKit.Tests.Pressure;

@@ -1,4 +1,6 @@
+using ActorQuorum.Proofs.Loads;
 using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Proofs.SickMinorities;
 
 namespace ActorQuorum.TestKit.Tests.Pressure;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using Akka.Actor;
 
 namespace ActorQuorum.Tests.Actors;

@@ -1,6 +1,6 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 

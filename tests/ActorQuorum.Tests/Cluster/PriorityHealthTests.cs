@@ -1,5 +1,5 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Etcd;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Cluster;

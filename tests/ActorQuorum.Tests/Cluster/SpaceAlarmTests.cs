@@ -1,5 +1,5 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.Cluster;

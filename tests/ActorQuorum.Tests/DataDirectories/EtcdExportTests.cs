@@ -1,10 +1,11 @@
 using ActorQuorum.Commands;
 using ActorQuorum.DataDirectories.EtcdSnapshots;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.Journals;
 using Google.Protobuf;

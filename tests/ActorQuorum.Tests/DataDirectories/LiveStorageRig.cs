@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;

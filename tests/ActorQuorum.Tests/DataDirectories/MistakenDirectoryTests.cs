@@ -1,7 +1,9 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Tests.DataDirectories;

@@ -1,7 +1,9 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;

@@ -1,6 +1,8 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;
 using static ActorQuorum.Tests.DataDirectories.OfflineNodeStoreTests;

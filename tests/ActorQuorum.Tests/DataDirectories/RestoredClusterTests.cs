@@ -1,7 +1,10 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Durability;

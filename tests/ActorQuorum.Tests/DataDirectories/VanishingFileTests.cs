@@ -1,6 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Tests.DataDirectories;

@@ -1,4 +1,4 @@
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;

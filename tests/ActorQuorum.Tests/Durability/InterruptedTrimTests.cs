@@ -1,4 +1,4 @@
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.TestKit.Disk;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Durability.Log;
 
 namespace ActorQuorum.Tests.Durability;

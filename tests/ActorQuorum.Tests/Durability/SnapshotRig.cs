@@ -5,6 +5,7 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 
 namespace ActorQuorum.Tests.Durability;

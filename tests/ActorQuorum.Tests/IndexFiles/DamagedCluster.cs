@@ -3,8 +3,8 @@ using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.ActorSystems;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Processors;

@@ -1,7 +1,8 @@
 using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.Stores;

@@ -1,7 +1,7 @@
 using System.IO.Compression;
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine;
+using ActorQuorum.Platform.LocalFiles;
+using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Tests.IndexFiles;

@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Journals;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Tests.IndexFiles;
 

@@ -1,10 +1,13 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using ActorQuorum.Node;
+using ActorQuorum.Node.Checks;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Replicas;
 

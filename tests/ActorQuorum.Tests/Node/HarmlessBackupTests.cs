@@ -1,6 +1,7 @@
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Node.Backups;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Tests.Node;

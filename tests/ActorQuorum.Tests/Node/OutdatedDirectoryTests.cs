@@ -1,6 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Node;

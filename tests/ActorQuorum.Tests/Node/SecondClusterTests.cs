@@ -1,7 +1,8 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;

@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Tests.Platform;
 

@@ -1,8 +1,10 @@
 using System.Diagnostics;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Tests.Durability;
 using Microsoft.Win32.SafeHandles;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net.Sockets;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Remoting.Sockets;
 
 namespace ActorQuorum.Tests.Platform;

@@ -1,6 +1,7 @@
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;
 using Google.Protobuf;
 using static ActorQuorum.Tests.Remoting.MessageGenerators;

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;
 using FsCheck;
 using FsCheck.Fluent;

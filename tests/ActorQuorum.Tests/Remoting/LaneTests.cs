@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Lanes;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;

@@ -1,9 +1,10 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Processors;
 using FsCheck;

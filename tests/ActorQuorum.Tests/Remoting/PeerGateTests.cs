@@ -1,4 +1,5 @@
 using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Tests.Remoting;

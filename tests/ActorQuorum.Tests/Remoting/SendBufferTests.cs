@@ -1,5 +1,6 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Lanes;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 

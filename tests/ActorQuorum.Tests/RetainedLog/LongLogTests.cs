@@ -1,12 +1,14 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Durability;
 using ActorQuorum.Tests.Values;

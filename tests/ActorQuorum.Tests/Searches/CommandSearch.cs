@@ -8,6 +8,7 @@ using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.StateMachine.Writes;
 using ActorQuorum.Stores;

@@ -2,7 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
-using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Stores;

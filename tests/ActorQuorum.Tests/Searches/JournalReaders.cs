@@ -1,7 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
-using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.StateMachine.Appends;

@@ -1,6 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Stores;

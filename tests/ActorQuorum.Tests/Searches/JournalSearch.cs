@@ -1,10 +1,11 @@
 using System.Text;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Projections;
-using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.Journals.Slicing;

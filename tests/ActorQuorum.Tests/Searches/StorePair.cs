@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.StateMachine;
 using ActorQuorum.Tests.StateMachine.Transactions;

@@ -3,6 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using FsCheck;
 using FsCheck.Fluent;

@@ -2,6 +2,7 @@ using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 
 namespace ActorQuorum.Tests.StateMachine;

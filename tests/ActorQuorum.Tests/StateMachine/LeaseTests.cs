@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using FsCheck;
 using FsCheck.Fluent;

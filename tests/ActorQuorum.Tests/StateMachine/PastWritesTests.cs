@@ -5,6 +5,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Writes;
 using Google.Protobuf;
 using static ActorQuorum.Tests.StateMachine.StoreHelpers;

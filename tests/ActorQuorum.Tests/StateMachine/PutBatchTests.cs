@@ -4,6 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.StateMachine.Auth;

@@ -4,6 +4,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;

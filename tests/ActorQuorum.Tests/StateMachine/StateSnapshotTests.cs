@@ -2,6 +2,8 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Captures;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using FsCheck;
 using FsCheck.Fluent;

@@ -1,9 +1,10 @@
 using ActorQuorum.Commands;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using Google.Protobuf;

@@ -2,14 +2,15 @@ using ActorQuorum.Actors;
 using ActorQuorum.Actors.Upkeep;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.DataDirectories;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Replicas;
-using ActorQuorum.Tests.Actors;
 using ActorQuorum.Tests.ActorSystems;
+using ActorQuorum.Tests.Actors;
 using ActorQuorum.Tests.Durability;
 using ActorQuorum.Tests.Replicas;
 

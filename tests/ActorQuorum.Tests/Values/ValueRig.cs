@@ -6,6 +6,7 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Durability;

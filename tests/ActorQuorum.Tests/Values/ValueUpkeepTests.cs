@@ -1,6 +1,6 @@
 using System.Text;
 using ActorQuorum.Actors;
-using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 

@@ -1,6 +1,7 @@
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 

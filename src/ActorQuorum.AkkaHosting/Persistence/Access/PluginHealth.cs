@@ -1,4 +1,4 @@
-using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Growth;
 using Akka.Actor;
 using Akka.Persistence;
 

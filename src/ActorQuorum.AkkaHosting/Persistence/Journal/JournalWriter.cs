@@ -3,6 +3,7 @@ using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using Akka.Actor;
 using Akka.Persistence;

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
 using Akka;
 using Akka.Actor;

@@ -3,9 +3,9 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.EtcdSnapshots;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 

@@ -6,8 +6,10 @@ using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.EtcdSnapshots;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 

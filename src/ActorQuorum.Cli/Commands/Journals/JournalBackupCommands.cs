@@ -5,7 +5,7 @@ using ActorQuorum.Cli.Offline;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Commands.Journals;

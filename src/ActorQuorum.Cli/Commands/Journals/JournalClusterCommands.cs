@@ -4,7 +4,7 @@ using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client;
 using ActorQuorum.Commands;
-using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Commands.Journals;

@@ -5,8 +5,9 @@ using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using Command = System.CommandLine.Command;
 
 namespace ActorQuorum.Cli.Commands.Journals;

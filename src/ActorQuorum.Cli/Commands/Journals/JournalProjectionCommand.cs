@@ -3,8 +3,8 @@ using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Projections;
-using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Commands.Journals;

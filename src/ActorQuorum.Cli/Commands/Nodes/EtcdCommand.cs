@@ -7,9 +7,10 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Loading;
 using ActorQuorum.Configuration.Sources;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Joining;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Server.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Nodes;

@@ -3,7 +3,8 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 

@@ -4,8 +4,9 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Joining;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 

@@ -3,7 +3,7 @@ using System.Globalization;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Simulations;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Voting;
 using Spectre.Console;

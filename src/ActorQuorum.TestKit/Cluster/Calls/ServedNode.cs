@@ -8,8 +8,8 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Cluster.Recording;

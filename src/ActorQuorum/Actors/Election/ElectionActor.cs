@@ -1,5 +1,6 @@
 using ActorQuorum.Actors.Processors;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Remoting;

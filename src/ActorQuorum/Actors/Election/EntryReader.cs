@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using Akka.Actor;

@@ -1,4 +1,4 @@
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;

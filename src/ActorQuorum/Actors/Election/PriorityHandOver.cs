@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;

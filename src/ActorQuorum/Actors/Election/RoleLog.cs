@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election;

@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;

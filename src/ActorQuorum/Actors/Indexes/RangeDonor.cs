@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Actors.Indexes;
 

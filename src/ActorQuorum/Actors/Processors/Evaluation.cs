@@ -6,6 +6,7 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Views;
 using Akka.Actor;
 using Google.Protobuf;
 

@@ -4,6 +4,7 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Views;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Processors;

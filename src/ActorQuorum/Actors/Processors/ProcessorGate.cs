@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;

@@ -1,4 +1,4 @@
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Duties.Leases;

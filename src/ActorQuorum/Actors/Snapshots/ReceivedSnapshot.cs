@@ -3,6 +3,8 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Captures;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Actors.Snapshots;
 

@@ -1,11 +1,12 @@
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Captures;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using Akka.Actor;

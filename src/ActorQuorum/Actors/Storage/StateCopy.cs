@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;

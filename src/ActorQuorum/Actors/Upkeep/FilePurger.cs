@@ -1,6 +1,6 @@
 using ActorQuorum.Actors.Indexes;
 using ActorQuorum.Actors.Values;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Replicas;

@@ -1,7 +1,7 @@
 using ActorQuorum.Core;
 using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Upkeep;

@@ -2,9 +2,9 @@ using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Views;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Values;

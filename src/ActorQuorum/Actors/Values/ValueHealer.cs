@@ -1,11 +1,12 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Views;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 

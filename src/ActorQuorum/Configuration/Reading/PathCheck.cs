@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Configuration.Reading;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.Configuration.Hocon;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Configuration.Reading;
 

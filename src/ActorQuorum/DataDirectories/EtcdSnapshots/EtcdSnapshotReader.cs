@@ -8,6 +8,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;

@@ -2,9 +2,9 @@ using System.Buffers.Binary;
 using System.Text;
 using ActorQuorum.Etcd;
 using ActorQuorum.Etcd.Auth;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Durability.Log;
 

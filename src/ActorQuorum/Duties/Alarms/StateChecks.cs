@@ -3,7 +3,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Alarms;

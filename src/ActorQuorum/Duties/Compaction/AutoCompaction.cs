@@ -3,8 +3,8 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Duties.Compaction;
 

@@ -1,6 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;

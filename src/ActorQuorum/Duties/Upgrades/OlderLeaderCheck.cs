@@ -4,9 +4,9 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 
 namespace ActorQuorum.Duties.Upgrades;

@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 

@@ -2,8 +2,9 @@ using System.Diagnostics;
 using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Captures;
 
 namespace ActorQuorum.Node.Backups;
 

@@ -1,7 +1,9 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using ActorQuorum.RoleScripting;

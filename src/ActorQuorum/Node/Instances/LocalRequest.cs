@@ -4,8 +4,8 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Turns;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Node.Instances;
 

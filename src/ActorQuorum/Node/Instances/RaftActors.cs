@@ -5,6 +5,7 @@ using ActorQuorum.Actors.Routing;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Actors.Upkeep;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;

@@ -1,10 +1,11 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node.Instances;

@@ -2,12 +2,14 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Watches;
 using Microsoft.Extensions.Logging;
 

@@ -4,7 +4,7 @@ using ActorQuorum.Actors.Processors;
 using ActorQuorum.Compatibility.Frames;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Hosting;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;

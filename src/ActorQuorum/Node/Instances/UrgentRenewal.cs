@@ -1,6 +1,6 @@
 using ActorQuorum.Requests;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node.Instances;

@@ -1,3 +1,4 @@
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
 using static ActorQuorum.Platform.WireWriter;

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Voting;
+using ActorQuorum.Remoting.Encodings;
 
 namespace ActorQuorum.Remoting.Messages;
 

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Lanes;
-using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Remoting.Sockets;
 

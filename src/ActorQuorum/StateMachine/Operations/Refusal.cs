@@ -1,4 +1,5 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine.Answers;
 
 namespace ActorQuorum.StateMachine.Operations;
 

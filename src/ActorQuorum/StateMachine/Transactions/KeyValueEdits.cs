@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Answers;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;

@@ -1,4 +1,5 @@
 using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Answers;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
 

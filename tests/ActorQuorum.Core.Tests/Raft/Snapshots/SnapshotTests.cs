@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Tests.Harness;
 using static ActorQuorum.Core.Tests.Harness.Changes;
 using static ActorQuorum.Core.Tests.Harness.CompactedClusters;

@@ -1,7 +1,7 @@
 using ActorQuorum.Client;
 using ActorQuorum.Commands;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Journals;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;

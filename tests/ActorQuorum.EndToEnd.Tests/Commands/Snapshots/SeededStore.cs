@@ -5,7 +5,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Etcd;
-using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Proofs.Loads;
 using Google.Protobuf;
 using Grpc.Core;
 

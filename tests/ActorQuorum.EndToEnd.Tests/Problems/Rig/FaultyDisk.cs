@@ -1,4 +1,5 @@
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.EndToEnd.Tests.Problems.Rig;
 

@@ -4,6 +4,7 @@ using ActorQuorum.Actors.Election;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;

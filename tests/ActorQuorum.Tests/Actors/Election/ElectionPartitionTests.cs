@@ -2,6 +2,7 @@ using ActorQuorum.Actors;
 using ActorQuorum.Actors.Election;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using ActorQuorum.Tests.Replicas;

@@ -1,5 +1,5 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Remoting;
 using Akka.Actor;
 

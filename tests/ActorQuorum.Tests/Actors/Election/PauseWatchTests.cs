@@ -1,5 +1,5 @@
 using ActorQuorum.Actors.Election;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Tests.ActorSystems;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.Actors.Election;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Actors.Election;

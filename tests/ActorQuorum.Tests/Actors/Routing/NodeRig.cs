@@ -4,6 +4,7 @@ using ActorQuorum.Actors.Routing;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Duties;
 using ActorQuorum.Platform;
 using ActorQuorum.Processors;
@@ -13,6 +14,7 @@ using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.Replicas;
 using Akka.Actor;
 

@@ -1,8 +1,8 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Routing;
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;

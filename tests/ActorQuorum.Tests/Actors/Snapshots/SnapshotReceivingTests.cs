@@ -2,6 +2,7 @@ using ActorQuorum.Actors;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Durability;
 using static ActorQuorum.Tests.Actors.Snapshots.UpkeepActorRig;

@@ -1,5 +1,5 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Remoting.Messages;
 using static ActorQuorum.Tests.Actors.Snapshots.UpkeepActorRig;
 

@@ -1,7 +1,10 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;

@@ -1,5 +1,6 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;

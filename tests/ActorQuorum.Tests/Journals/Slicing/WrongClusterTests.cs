@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 using Google.Protobuf;

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Tests.StateMachine.Auth;
 

@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 
 namespace ActorQuorum.Tests.StateMachine.Processors;

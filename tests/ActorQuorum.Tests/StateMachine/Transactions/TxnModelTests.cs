@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using FsCheck;
 using FsCheck.Fluent;
 using Google.Protobuf;

@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 using static ActorQuorum.Etcd.Compare.Types;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;

@@ -1,5 +1,5 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.TestKit.Invariants;
 

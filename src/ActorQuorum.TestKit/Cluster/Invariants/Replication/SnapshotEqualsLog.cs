@@ -5,6 +5,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;

@@ -1,0 +1,49 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Growth;
+
+/// <summary>
+/// An actor deletes old events and snapshots because it has newer ones. If those are in another cluster, a restore can lose them and leave
+/// the delete in force. So both clusters get a <see cref="DeleteNote"/> first, and a recovery can see that one of the two is lost.
+/// From feature level 10, the records of the id say that instead. Notes remain for earlier clusters, and for what earlier programs delete.
+/// </summary>
+internal static class DeleteNotes
+{
+    /// <summary>Call this before a delete in a cluster that has sealed the id's slice.</summary>
+    public static async Task WriteAsync(JournalView view, JournalPart former, KeyName id, CancellationToken cancellationToken)
+    {
+        var owner = view.GetOwner(id);
+        var note = new DeleteNote(owner.Keys, id, view.Parts.IndexOf(owner), Revision: 0);
+        var revision = await SendAsync(owner, note, cancellationToken).AnyContext();
+        await SendAsync(former, note with { Revision = revision }, cancellationToken).AnyContext();
+    }
+
+    /// <summary>Returns an error if a cluster has lost the state that a delete in an earlier one has relied on.</summary>
+    public static async Task<QuorumException?> FindLossAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
+    {
+        foreach (var former in view.GetChain(id).Skip(1))
+        {
+            var key = former.Keys.Note(id);
+            if ((await new StoreReader(former.Urgent).GetAsync(key, cancellationToken).AnyContext()).Entry is not { } stored) continue;
+            var (cluster, revision) = DeleteNote.Decode(stored);
+
+            // A note of a cluster that the view lacks is newer than the recovery.
+            if (revision == 0 || cluster < 0 || cluster >= view.Parts.Length) continue;
+            var later = view.Parts[(int)cluster];
+            var (own, _) = await new StoreReader(later.Urgent).GetAsync(key, cancellationToken).AnyContext();
+            if ((own?.ModRevision ?? 0) < revision) return ClusterErrors.LostReplacement([later], former);
+        }
+
+        return null;
+    }
+
+    private static async Task<long> SendAsync(JournalPart part, DeleteNote note, CancellationToken cancellationToken)
+    {
+        var answer = await part.Other.TrySendAsync(CommandKind.NoteDelete, note.Encode(), cancellationToken).AnyContext();
+        return RevisionAnswer.Read(answer ?? throw CommandSender.LacksClusters($"cluster '{part.Name}'"));
+    }
+}

@@ -1,0 +1,54 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Growth;
+
+/// <summary>Asks all clusters of a journal whether they can serve it.</summary>
+internal static class JournalSurvey
+{
+    /// <exception cref="QuorumException">The map cannot be found.</exception>
+    public static async Task<List<JournalClusterStatus>> RunAsync(
+        JournalRouter router, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        await LimitAsync(token => router.GetViewAsync(token).AsTask(), "").AnyContext();
+        var (view, failures) = await router.SurveyAsync(
+            part => LimitAsync(token => router.VerifyAsync(part, token), part.IsMapped ? $"cluster '{part.Name}': " : ""),
+            cancellationToken).AnyContext();
+        return Describe(view, failures);
+
+        async Task LimitAsync(Func<CancellationToken, Task> ask, string subject)
+        {
+            using var limit = new CancellationTokenSource(timeout, Scheduler.Time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+            try
+            {
+                await ask(either.Token).AnyContext();
+            }
+            catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+            {
+                throw new QuorumException(
+                    QuorumError.TimedOut,
+                    $"{subject}no answer within {timeout.TotalSeconds} s. Check that a majority of the nodes is running.");
+            }
+        }
+    }
+
+    public static List<JournalClusterStatus> Describe(JournalView view, QuorumException?[]? failures = null)
+    {
+        var chains = Enumerable.Range(0, Slices.Count).Select(slice => view.Map?.GetChain(slice) ?? [0]).ToList();
+        var planned = view.Map?.Moves.Skip(view.Map.SealedMoves).ToList() ?? [];
+        return
+        [
+            .. view.Parts.Select((part, number) => new JournalClusterStatus
+            {
+                Name = part.Name,
+                Endpoints = part.Cluster.Endpoints.Split(',', StringSplitOptions.RemoveEmptyEntries),
+                Slices = chains.Count(chain => chain[0] == number),
+                FormerSlices = chains.Count(chain => chain.Skip(1).Contains(number)),
+                PlannedSlices = planned.Where(move => move.To == number).Sum(move => move.Slices.Length),
+                Problem = failures?[number],
+            }),
+        ];
+    }
+}

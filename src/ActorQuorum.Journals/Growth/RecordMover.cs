@@ -1,0 +1,203 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Growth;
+
+/// <summary>
+/// Copies the records of ids to the cluster that has taken their slices, while the actors run. When all have arrived, the move has
+/// <i>settled</i>: an id without a record is new, and no former cluster is asked for it. Several processes can do this at once.
+/// </summary>
+internal sealed class RecordMover(JournalRouter router)
+{
+    private const int PageIds = 256;
+    private const int IdsAtOnce = 64;
+
+    private static readonly TimeSpan s_firstCheck = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_checkPeriod = TimeSpan.FromMinutes(2);
+
+    /// <summary>Finishes what an interrupted command, an earlier release or a restore has left. One cluster gets no request.</summary>
+    public async Task KeepSettledAsync(CancellationToken stop)
+    {
+        var pauses = new Backoff(s_firstCheck, s_checkPeriod);
+        while (true)
+        {
+            await pauses.PauseAsync(stop).AnyContext();
+            if (stop.IsCancellationRequested) return;
+
+            // The actors report the errors of a cluster themselves.
+            if (router.Current?.Map is not null) await SettleAsync(stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Settles each cluster, unless it or one of its former clusters is below the feature level of records.</summary>
+    public async Task SettleAsync(CancellationToken cancellationToken)
+    {
+        var view = await router.GetViewAsync(cancellationToken).AnyContext();
+        if (view.Map is null) view = await router.RequireAllAsync(cancellationToken).AnyContext();
+        for (var cluster = 0; cluster < view.Map?.Clusters.Length; cluster++) await SettleAsync(cluster, cancellationToken).AnyContext();
+    }
+
+    /// <summary>Makes sure that no copy of the id's record is still under way.</summary>
+    public async Task SettleSliceAsync(KeyName id, CancellationToken cancellationToken)
+    {
+        var view = await router.GetViewAsync(cancellationToken).AnyContext();
+        if (view.GetChain(id) is [var owner, _, ..]) await SettleAsync(view.Parts.IndexOf(owner), cancellationToken).AnyContext();
+    }
+
+    /// <summary>Copies the record of one id. Returns false if a cluster is below the feature level of records.</summary>
+    public async Task<bool> TryMoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
+    {
+        var (place, snapshotClusters, newestSnapshot) = await FindInFormersAsync(view, id, cancellationToken).AnyContext();
+        if (place is null && snapshotClusters == 0) return true;
+        var (persistenceId, record) = place is { Record: { Head: > 0, IsErasing: false } }
+            ? await DescribeAsync(place, newestSnapshot, cancellationToken).AnyContext()
+            : ("", place?.Record ?? IdRecord.None);
+
+        // Store the findings in the former cluster too, so that they outlast a restore of the owner.
+        if (place is { Record.IsErasing: false })
+        {
+            var found = new IdDelete(id, place.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };
+            var result = await place.Part.TryChangeAsync(found, cancellationToken).AnyContext();
+            if (result is null) return false;
+            if (result != ChangeResult.Done) throw new StaleRouteException();
+        }
+
+        var arrival = new IdArrival(persistenceId, id, record with { SnapshotClusters = snapshotClusters }, IsImport: false);
+        return await view.GetOwner(id).TryChangeAsync(arrival, cancellationToken).AnyContext() is not null;
+    }
+
+    /// <summary>Adds the earlier deletes to the record of an id that was continued before its record arrived.</summary>
+    public async Task<IdPlace> CompleteAsync(IdPlace place, CancellationToken cancellationToken)
+    {
+        var (view, part, id, record) = place;
+        var isMoving = view.GetChain(id).Count > 1 && part.Share?.IsSettled(Slices.Of(id)) != true;
+        if (!isMoving || !place.IsAtOwner || record.Earlier is not null) return place;
+        var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent: false, cancellationToken).AnyContext();
+        var (listed, _) = await reads.Reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
+        if (Head.DecodeEarlier(listed) == 0 || !await TryMoveAsync(view, id, cancellationToken).AnyContext()) return place;
+        var now = await IdPlace.FindAsync(router, view, id, isUrgent: false, cancellationToken).AnyContext();
+        return now.Record.CreatedAt == record.CreatedAt ? now : throw new StaleRouteException();
+    }
+
+    private Task<bool> SettleAsync(int cluster, CancellationToken cancellationToken) => router.RunAsync(
+        async view =>
+        {
+            var owner = view.Parts[cluster];
+            await router.AgreeAsync(view, owner, cancellationToken).AnyContext();
+            var share = (await router.VerifyAsync(owner, cancellationToken).AnyContext())!;
+            if (share.Version != view.Version) throw new StaleRouteException();
+            var slices = view.Map!.GetSlicesOf(cluster).Where(slice => !share.IsSettled(slice)).ToHashSet();
+            if (slices.Count == 0 && share.Settled is not null) return true;
+            foreach (var former in slices.SelectMany(slice => view.Map.GetChain(slice).Skip(1)).Distinct().Order())
+            {
+                await foreach (var ids in ListIdsAsync(view, view.Parts[former], slices, cancellationToken).AnyContext())
+                {
+                    var results = await Task.WhenAll(ids.Select(id => MoveAsync(view, id, cancellationToken))).AnyContext();
+                    if (results.Contains(false)) return false;
+                }
+            }
+
+            var result = await owner.TryChangeAsync(new Settlement(view.Version, share.RaftId), cancellationToken).AnyContext();
+            return result == ChangeResult.Outdated ? throw new StaleRouteException() : result is not null;
+        },
+        cancellationToken);
+
+    /// <summary>A damaged id must not keep all others unsettled. Its record says that its erasure is due.</summary>
+    private async Task<bool> MoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await TryMoveAsync(view, id, cancellationToken).AnyContext();
+        }
+        catch (InvalidDataException)
+        {
+            var closed = new IdArrival("", id, IdRecord.None with { IsErasing = true }, IsImport: false);
+            return await view.GetOwner(id).TryChangeAsync(closed, cancellationToken).AnyContext() is not null;
+        }
+    }
+
+    /// <summary>Returns the ids with a record, and then those with snapshots.</summary>
+    private async IAsyncEnumerable<KeyName[]> ListIdsAsync(
+        JournalView view, JournalPart former, HashSet<int> slices, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        await router.VerifyAsync(former, cancellationToken).AnyContext();
+        var reader = (await ConfirmedReads.OpenAsync(router, view, former, isUrgent: false, cancellationToken).AnyContext()).Reader;
+        var heads = former.Keys.Key('h');
+        var ids = reader.ReadPagesAsync(PersistenceKeys.WithPrefix(heads), PageIds, cancellationToken)
+            .SelectMany(page => page.Select(head => new KeyName(head.Key.Memory[heads.Length..])))
+            .Concat(new JournalBrowser(reader, former.Keys).ListSnapshotIdsAsync());
+        List<KeyName> chunk = [];
+        await foreach (var id in ids.AnyContext())
+        {
+            if (id.IsValid && slices.Contains(Slices.Of(id))) chunk.Add(id);
+            if (chunk.Count < IdsAtOnce) continue;
+            yield return [.. chunk];
+            chunk.Clear();
+        }
+
+        yield return [.. chunk];
+    }
+
+    private async Task<(IdPlace? Place, long SnapshotClusters, long NewestSnapshot)> FindInFormersAsync(
+        JournalView view, KeyName id, CancellationToken cancellationToken)
+    {
+        IdPlace? place = null;
+        var clusters = 0L;
+        var newest = 0L;
+        foreach (var former in view.GetChain(id).Skip(1))
+        {
+            var reads = await ConfirmedReads.OpenAsync(router, view, former, isUrgent: false, cancellationToken).AnyContext();
+            var record = await reads.ReadRecordAsync(id, cancellationToken).AnyContext();
+            if (record.CreatedAt != 0) place ??= new(view, former, id, record);
+            if (await reads.Reader.FindFirstAsync(former.Keys.Snapshots(id, 0), cancellationToken).AnyContext() is { } key)
+            {
+                clusters |= 1L << view.Parts.IndexOf(former);
+                newest = Math.Max(newest, PersistenceKeys.GetSnapshotSequenceNr(key));
+            }
+
+            if (reads.IsSettled(id)) return (place, clusters | record.SnapshotClusters, newest);
+        }
+
+        return (place, clusters, newest);
+    }
+
+    /// <summary>Returns the record for the next cluster. Earlier releases have not recorded their deletes, so it looks for them.</summary>
+    private async Task<(string PersistenceId, IdRecord Record)> DescribeAsync(
+        IdPlace place, long newestSnapshot, CancellationToken cancellationToken)
+    {
+        var (view, part, id, record) = place;
+        var reader = (await ConfirmedReads.OpenAsync(router, view, part, isUrgent: false, cancellationToken).AnyContext()).Reader;
+        var (listed, _) = await reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
+        var persistenceId = id.Text ?? (listed is null ? "" : new PackedReader(listed).Text());
+        if (record.IsSnapshotBeside)
+        {
+            // The snapshot stays behind. If it is gone, a note tells whether a newer one has replaced it since the seal.
+            var (note, _) = await reader.GetAsync(part.Keys.Note(id), cancellationToken).AnyContext();
+            record = record with { IsSnapshotBeside = false, NeedsSnapshot = newestSnapshot >= record.DeletedTo || note is not null };
+        }
+
+        // A cluster without records has only a note of its deletes, and a restore can have lost their snapshot.
+        if (record is { DeletedTo: > 0, NeedsSnapshot: false }
+            && await DeleteNotes.FindLossAsync(view, id, cancellationToken).AnyContext() is not null)
+            record = record with { NeedsSnapshot = true };
+        if (record.Earlier?.Head == record.Head) return (persistenceId, record);
+
+        var (oldest, _) = await reader.RangeAsync(StoreReader.Request(part.Keys.Records(id, 0), 1), cancellationToken).AnyContext();
+        var beganHere = Head.DecodeEarlier(listed) == 0;
+        var deletedTo = oldest.Kvs is [var first]
+            ? (beganHere ? EventRecord.TryDecode(first, out _)?.Events[0].SequenceNr - 1 : null) ?? 0
+            : record.Head;
+        if (deletedTo > record.DeletedTo)
+        {
+            var needsSnapshot = newestSnapshot >= deletedTo
+                || await DeleteNotes.FindLossAsync(view, id, cancellationToken).AnyContext() is not null;
+            record = record.Delete(deletedTo, writer: 0, needsSnapshot);
+        }
+
+        var cluster = oldest.Kvs.Count == 0 && beganHere ? EarlierEvents.Nowhere : view.Parts.IndexOf(part);
+        return (persistenceId, record with { Earlier = new(cluster, record.Head, record.Writer, record.CreatedAt) });
+    }
+}

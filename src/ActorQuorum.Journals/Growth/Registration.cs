@@ -1,0 +1,164 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Appends.Changes;
+using ActorQuorum.StateMachine.Appends.Slots;
+
+namespace ActorQuorum.Journals.Growth;
+
+/// <summary>Why a projection must not work. The numbers are stored.</summary>
+internal enum Halt
+{
+    None = 0,
+    ByOperator = 1,
+    AfterImport = 2,
+    Removed = 3,
+}
+
+/// <summary>
+/// One cluster's knowledge of a projection. The offsets can be in a store that no tool reaches. So the programs copy their position here,
+/// and an operator leaves an <i>order</i> here, which they carry out.
+/// </summary>
+internal sealed record Registration(JournalPart Part, string Name, ProjectionSlot Slot)
+{
+    private const int MaxAttempts = 100;
+
+    public Halt Halt { get; init; }
+
+    /// <summary>The programs' last report: their error, and whether no worker runs.</summary>
+    public string Problem { get; init; } = "";
+
+    /// <inheritdoc cref="Problem"/>
+    public bool IsIdle { get; init; }
+
+    /// <summary>The random id of the last order.</summary>
+    public long Order { get; init; }
+
+    /// <summary>The Raft cluster that has taken that order, or zero once it is carried out.</summary>
+    public long OrderedIn { get; init; }
+
+    /// <summary>The order's position. Without one, the projection continues.</summary>
+    public JournalPosition? Target { get; init; }
+
+    /// <summary>The <see cref="SlotAccount.Losses"/> at the last order.</summary>
+    public long AcceptedLosses { get; init; }
+
+    /// <summary>The Raft cluster in which the view has begun, or zero, and the <see cref="SlotAccount.Erasures"/> at that time.</summary>
+    public (long RaftId, long Erasures) Begun { get; init; }
+
+    /// <summary>The offsets of the events that the handler does not get.</summary>
+    public IReadOnlyList<long> Skipped { get; init; } = [];
+
+    public SlotAccount Account { get; private init; }
+
+    /// <summary>Zero if the projection is not registered.</summary>
+    public long ModifiedAt { get; private init; }
+
+    /// <summary>The Raft cluster that has answered.</summary>
+    public long RaftId { get; private init; }
+
+    public SlotKeys Keys => new(Part.Keys, KeyName.Of(Name));
+
+    public bool Exists => ModifiedAt != 0;
+
+    public bool HasOrder => OrderedIn != 0;
+
+    /// <summary>A stop clears the problem. So a problem after it comes from a running program, which waits for a worker.</summary>
+    public bool MayBeWorking => Exists && !IsIdle && !HasOrder && (Halt == Halt.None || Problem.Length > 0);
+
+    public bool HasGap => Account.Losses > AcceptedLosses;
+
+    /// <summary>Whether the view can have events that the journal has forgotten, so that an import can bring them again.</summary>
+    public bool MayHaveForgotten => Begun != (RaftId, Account.Erasures);
+
+    public static Task<Registration> ReadAsync(JournalPart part, string name, CancellationToken cancellationToken) =>
+        ReadAsync(part, new(part.Unqueued), name, cancellationToken);
+
+    public static async Task<Registration> ReadAsync(JournalPart part, StoreReader reader, string name, CancellationToken cancellationToken)
+    {
+        var keys = new SlotKeys(part.Keys, KeyName.Of(name));
+        var both = StoreReader.Request(PersistenceKeys.WithPrefix(keys.Slot), limit: 2);
+        var (found, _) = await reader.RangeAsync(both, cancellationToken).AnyContext();
+        var account = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Account) ?? new();
+        var registration = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Slot) is { } stored
+            ? Decode(part, name, stored)
+            : new(part, name, new(Tag: null, MaxKeptBytes: 0, ProjectionSlot.At(0)));
+        return registration with { Account = SlotAccount.Decode(account.Key.Span, account.Value.Span), RaftId = part.GetRaftId(found) };
+    }
+
+    public static async Task<List<string>> ListNamesAsync(JournalPart part, CancellationToken cancellationToken)
+    {
+        var request = StoreReader.Request(SlotKeys.GetAll(part.Keys), 2 * ProjectionSlot.MaxPerJournal);
+        request.KeysOnly = true;
+        var (found, _) = await part.Unqueued.RangeAsync(request, cancellationToken).AnyContext();
+        return [.. found.Kvs.Select(entry => SlotKeys.FromKey(part.Keys, entry.Key.Span)?.Name.Text).OfType<string>()];
+    }
+
+    public static async Task ChangeAsync(
+        JournalPart part, string name, Func<Registration, Registration> change, CancellationToken cancellationToken)
+    {
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            var stored = await ReadAsync(part, name, cancellationToken).AnyContext();
+            if (await stored.TryReplaceAsync(change(stored), cancellationToken).AnyContext()) return;
+        }
+
+        throw new QuorumException(QuorumError.Overloaded, $"others keep changing the projection '{name}'. Try again");
+    }
+
+    /// <summary>Lets a new cluster keep deleted events from its first one on, also for the projections that are down.</summary>
+    public static async Task CopyAllAsync(JournalPart from, JournalPart to, CancellationToken cancellationToken)
+    {
+        foreach (var name in await ListNamesAsync(from, cancellationToken).AnyContext())
+        {
+            var source = await ReadAsync(from, name, cancellationToken).AnyContext();
+            await ChangeAsync(to, name, Copy, cancellationToken).AnyContext();
+
+            Registration Copy(Registration stored) => stored.Exists ? stored : stored with
+            {
+                Slot = source.Slot with { Passed = ProjectionSlot.At(0) }, Halt = source.Halt, Order = source.Order,
+                Begun = (stored.RaftId, 0),
+            };
+        }
+    }
+
+    /// <summary>Returns false if somebody else has changed the registration since it was read. An equal one is not sent.</summary>
+    public async Task<bool> TryReplaceAsync(Registration next, CancellationToken cancellationToken)
+    {
+        var value = next.Encode();
+        if (value.AsSpan().SequenceEqual(Encode())) return true;
+        return await Part.TryChangeAsync(new SlotChange(Keys.Name, ModifiedAt, value), cancellationToken).AnyContext() switch
+        {
+            null => throw new QuorumException(
+                QuorumError.UpgradeNeeded, $"cluster '{Part.Name}' cannot register projections. Run version 0.12 on all its members"),
+            ChangeResult.TooManySlots => throw new QuorumException(
+                QuorumError.Refused, $"a journal can know {ProjectionSlot.MaxPerJournal} projections. Use the name of a removed one"),
+            var result => result == ChangeResult.Done,
+        };
+    }
+
+    private static Registration Decode(JournalPart part, string name, KeyValue stored)
+    {
+        var reader = new PackedReader(stored);
+        var registration = new Registration(part, name, ProjectionSlot.Read(ref reader))
+        {
+            Halt = (Halt)reader.Number(), Problem = reader.Text(), IsIdle = reader.Number() != 0,
+            Order = reader.Number(), OrderedIn = reader.Number(), Target = JournalPosition.Parse(reader.Text()),
+            AcceptedLosses = reader.Number(), Begun = (reader.Number(), reader.Number()), ModifiedAt = stored.ModRevision,
+        };
+        var skipped = new long[reader.Count()];
+        for (var i = 0; i < skipped.Length; i++) skipped[i] = reader.Number();
+        return registration with { Skipped = skipped };
+    }
+
+    private byte[] Encode()
+    {
+        var writer = Slot.WriteTo(new()).Number((int)Halt).Text(Problem).Number(IsIdle ? 1 : 0);
+        writer.Number(Order).Number(OrderedIn).Text(Target?.ToString() ?? "");
+        writer.Number(AcceptedLosses).Number(Begun.RaftId).Number(Begun.Erasures).Number(Skipped.Count);
+        foreach (var offset in Skipped) writer.Number(offset);
+        return writer.Written.ToArray();
+    }
+}

@@ -1,0 +1,87 @@
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Querying;
+
+/// <summary>
+/// Reads several sequences of pages at once, and returns whichever page comes first. Each sequence reads at most one page ahead, and one
+/// that waits delays no other.
+/// </summary>
+/// <param name="caller">Ends the reading with an exception.</param>
+/// <param name="outdated">Ends it without one.</param>
+internal sealed class Feeds<T>(CancellationToken caller, CancellationToken outdated) : IAsyncDisposable
+    where T : class
+{
+    private readonly CancellationTokenSource _ended = CancellationTokenSource.CreateLinkedTokenSource(caller, outdated);
+    private readonly List<Feed> _feeds = [];
+
+    /// <summary>Whether the reading has ended because the map has changed.</summary>
+    public bool IsOutdated { get; private set; }
+
+    /// <summary>The key of the sequence that gave the last page or exception.</summary>
+    public int Key { get; private set; }
+
+    public void Add(int key, Func<CancellationToken, IAsyncEnumerable<T>> open) =>
+        _feeds.Add(new(key, open(_ended.Token).GetAsyncEnumerator(_ended.Token)));
+
+    /// <summary>Returns null once all sequences have ended, or the map has changed.</summary>
+    public async Task<T?> NextAsync()
+    {
+        while (_feeds.Count > 0)
+        {
+            foreach (var idle in _feeds) idle.Moving ??= idle.Pages.MoveNextAsync().AsTask();
+            var moved = _feeds is [var only] ? only.Moving! : await Task.WhenAny(_feeds.Select(next => next.Moving!)).AnyContext();
+            var feed = _feeds.Find(next => next.Moving == moved)!;
+            Key = feed.Key;
+            var hasPage = await EndsWithPageAsync(moved).AnyContext();
+            if (IsOutdated) return null;
+
+            // The sequence goes to the end of the list, so that a busy one cannot keep the others waiting.
+            _feeds.Remove(feed);
+            feed.Moving = null;
+            if (hasPage)
+            {
+                _feeds.Add(feed);
+                return feed.Pages.Current;
+            }
+
+            await feed.Pages.DisposeAsync().AnyContext();
+        }
+
+        return null;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await _ended.SignalAsync().AnyContext();
+        foreach (var feed in _feeds)
+        {
+            if (feed.Moving is Task moving) await moving.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            await feed.Pages.DisposeAsync().AnyContext();
+        }
+
+        _ended.Dispose();
+    }
+
+    private async Task<bool> EndsWithPageAsync(Task<bool> moving)
+    {
+        try
+        {
+            return await moving.AnyContext();
+        }
+        catch (Exception e) when (e is StaleRouteException || (e is OperationCanceledException && outdated.IsCancellationRequested))
+        {
+            caller.ThrowIfCancellationRequested();
+            IsOutdated = true;
+            return false;
+        }
+    }
+
+    private sealed class Feed(int key, IAsyncEnumerator<T> pages)
+    {
+        public int Key => key;
+
+        public IAsyncEnumerator<T> Pages => pages;
+
+        public Task<bool>? Moving { get; set; }
+    }
+}

@@ -1,0 +1,120 @@
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Querying;
+
+/// <summary>
+/// Reads an index of all clusters, under one version of the map. A cluster's events follow only after those that its slices had in
+/// earlier clusters. The view has all seals that these events depend on, so one pass over each earlier cluster covers them. A cluster
+/// with a newer map returns nothing more. The caller then begins again from <see cref="Position"/>.
+/// </summary>
+/// <param name="view">The map.</param>
+/// <param name="start">Where to begin.</param>
+/// <param name="open">Queries a cluster from an offset. An empty page says that the query has caught up.</param>
+/// <param name="cancellationToken">Stops the query.</param>
+internal sealed class IndexMerge(
+    JournalView view, JournalPosition start, Func<JournalPart, long, CancellationToken, IAsyncEnumerable<IEnumerable<FoundEvent>>> open,
+    CancellationToken cancellationToken) : IAsyncDisposable
+{
+    private static readonly TimeSpan s_checkPatience = TimeSpan.FromSeconds(1);
+
+    private readonly Feeds<IEnumerable<FoundEvent>> _feeds = new(cancellationToken, view.Outdated);
+    private readonly List<int> _waiting = view.FindClusters(start.Slices);
+    private readonly HashSet<int> _caughtUp = [];
+    private readonly List<SliceMove> _moves = view.Map is { } map ? [.. map.Moves.Take(map.SealedMoves)] : [];
+
+    public JournalPosition Position { get; private set; } = start;
+
+    /// <summary>Whether the query has returned events. Nobody knows then which of them its reader has handled.</summary>
+    public bool HasReturned { get; set; }
+
+    /// <summary>Whether an empty list is returned whenever a cluster has no more events.</summary>
+    public bool ReportsCatchingUp { get; init; }
+
+    /// <inheritdoc cref="Feeds{T}.IsOutdated"/>
+    public bool IsOutdated => _feeds.IsOutdated;
+
+    /// <summary>Whether an offset alone says where to resume. Programs from the time of one cluster rely on that.</summary>
+    private bool IsPlain => view.Map is null && Position.Slices == SliceRange.All;
+
+    /// <summary>Checks the offsets before any cluster returns events. One that does not answer soon is checked when it is read.</summary>
+    public async Task RequireIssuedAsync(Func<JournalPart, long, Task> require)
+    {
+        var clusters = _waiting.FindAll(cluster => Position.GetOffset(cluster) > 0);
+        var checks = clusters.ConvertAll(cluster => require(view.Parts[cluster], Position.GetOffset(cluster)));
+        await Task.WhenAll(checks).WaitAsync(s_checkPatience, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (var (cluster, check) in clusters.Zip(checks))
+            if (check.Exception?.InnerException is UnknownOffsetException unknown)
+                throw Explain(unknown, cluster);
+    }
+
+    /// <summary>Returns null at the end, or when the map has changed.</summary>
+    public async Task<List<FoundEvent>?> NextAsync()
+    {
+        while (true)
+        {
+            OpenReadyClusters();
+            if (await ReadPageAsync().AnyContext() is not { } page) return null;
+            List<FoundEvent> events = [.. page];
+            if (events.Count > 0) return Advance(events);
+            _caughtUp.Add(_feeds.Key);
+            if (ReportsCatchingUp) return events;
+        }
+    }
+
+    public ValueTask DisposeAsync() => _feeds.DisposeAsync();
+
+    private bool Concerns(SliceMove move) => move.Slices.Any(Position.Slices.Contains);
+
+    private bool IsPassed(SliceMove move) => !move.LeavesData || !Concerns(move) || _caughtUp.Contains(move.From);
+
+    /// <summary>All moves to a cluster come before those from it, so no clusters wait for each other.</summary>
+    private void OpenReadyClusters()
+    {
+        var passed = Position.PassedMoves;
+        while (passed < _moves.Count && IsPassed(_moves[passed])) passed++;
+        if (passed > Position.PassedMoves) Position = Position with { PassedMoves = passed };
+        foreach (var cluster in _waiting.FindAll(cluster => !_moves.Skip(passed).Any(move => move.To == cluster && Concerns(move))))
+        {
+            _waiting.Remove(cluster);
+            _feeds.Add(cluster, token => open(view.Parts[cluster], Position.GetOffset(cluster), token));
+        }
+    }
+
+    private List<FoundEvent> Advance(List<FoundEvent> events)
+    {
+        for (var i = IsPlain ? events.Count - 1 : 0; i < events.Count; i++)
+        {
+            Position = Position.With(_feeds.Key, events[i].Offset);
+            if (!IsPlain) events[i] = events[i] with { Position = Position, Cluster = _feeds.Key };
+        }
+
+        HasReturned = true;
+        return events;
+    }
+
+    private async Task<IEnumerable<FoundEvent>?> ReadPageAsync()
+    {
+        try
+        {
+            return await _feeds.NextAsync().AnyContext();
+        }
+        catch (UnknownOffsetException unknown) when (!IsPlain)
+        {
+            throw Explain(unknown, _feeds.Key);
+        }
+    }
+
+    private UnknownOffsetException Explain(UnknownOffsetException unknown, int cluster)
+    {
+        var isKnown = unknown.ResumeOffset > 0 || (unknown.PrecedesAllEvents && view.Map is not null);
+        var resume = isKnown && !HasReturned ? Position.With(cluster, unknown.ResumeOffset).ToString() : null;
+        var advice = "It belongs to another journal, or to events that a restore has lost. Start again without an offset.";
+        if (HasReturned) advice = "A restore has lost events. Start again from the offset that you have stored.";
+        if (resume is not null)
+            advice = $"The reader has seen events that a restore has lost. Rebuild its result, or continue from {resume}.";
+        var message = $"The cluster '{view.Parts[cluster].Name}' has not issued its part of the offset {Position}. {advice}";
+        return new(message, unknown.Offset, resumeOffset: 0) { ResumeText = resume, Cluster = cluster };
+    }
+}

@@ -1,0 +1,56 @@
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Querying;
+
+/// <summary>Finds the position for a query that begins near the end, or at a time.</summary>
+/// <param name="view">The map.</param>
+/// <param name="slices">The slices of the query.</param>
+/// <param name="open">Returns the current queries of a cluster.</param>
+internal sealed class IndexStart(JournalView view, SliceRange slices, Func<JournalPart, JournalQueries> open)
+{
+    private readonly List<int> _clusters = view.FindClusters(slices);
+
+    /// <summary>Takes the last events of each cluster, and gives the oldest back until few enough are left.</summary>
+    public async Task<JournalPosition> FromEndAsync(string? tag, int count, CancellationToken cancellationToken)
+    {
+        var position = JournalPosition.Start.For(slices);
+        List<(int Cluster, Queue<(long Offset, long Ticks)> Events)> tails = [];
+        foreach (var cluster in _clusters)
+        {
+            var queries = open(view.Parts[cluster]);
+            position = position.With(cluster, await queries.FindFromEndAsync(tag, count, cancellationToken).AnyContext());
+            if (_clusters.Count == 1) return position;
+            var events = new Queue<(long, long)>();
+            await foreach (var page in queries.ByTagAsync(tag, position.GetOffset(cluster), cancellationToken).AnyContext())
+                foreach (var found in page.Take(count - events.Count))
+                    events.Enqueue((found.Offset, found.Event.Timestamp));
+            tails.Add((cluster, events));
+        }
+
+        for (var surplus = tails.Sum(tail => (long)tail.Events.Count) - count; surplus > 0; surplus--)
+        {
+            var (cluster, events) = tails.Where(tail => tail.Events.Count > 0).MinBy(tail => tail.Events.Peek().Ticks);
+            position = position.With(cluster, events.Dequeue().Offset);
+        }
+
+        return position;
+    }
+
+    /// <summary>Passes the earlier events of each cluster. With one cluster, the query does that itself.</summary>
+    public async Task<JournalPosition> AtAsync(string? tag, long ticks, CancellationToken cancellationToken)
+    {
+        var position = JournalPosition.Start.For(slices);
+        foreach (var cluster in view.Map is null ? [] : _clusters)
+        {
+            await foreach (var page in open(view.Parts[cluster]).ByTagAsync(tag, 0, cancellationToken).AnyContext())
+            {
+                var earlier = page.TakeWhile(found => found.Event.Timestamp < ticks && found.Event.Damage is null).ToList();
+                if (earlier is [.., var last]) position = position.With(cluster, last.Offset);
+                if (earlier.Count < page.Count()) break;
+            }
+        }
+
+        return position;
+    }
+}

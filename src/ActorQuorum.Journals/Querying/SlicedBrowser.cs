@@ -1,0 +1,44 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Querying;
+
+/// <summary>Adds up what the <see cref="JournalBrowser"/> finds in each cluster.</summary>
+internal sealed class SlicedBrowser(JournalRouter router)
+{
+    /// <summary>An id can appear once for each cluster.</summary>
+    public async IAsyncEnumerable<KeyName> ListSnapshotIdsAsync()
+    {
+        foreach (var part in (await router.RequireAllAsync(CancellationToken.None).AnyContext()).Parts)
+            await foreach (var id in Open(part).ListSnapshotIdsAsync().AnyContext())
+                yield return id;
+    }
+
+    public Task<IdSummary> SummarizeAsync(string persistenceId) => router.RunAsync(
+        async view =>
+        {
+            var sum = new IdSummary(persistenceId, 0, 0, 0);
+            foreach (var part in view.GetChain(KeyName.Of(persistenceId)))
+            {
+                var (_, highest, writes, snapshots) = await Open(part).SummarizeAsync(persistenceId).AnyContext();
+                await router.ConfirmAsync(view, part, CancellationToken.None).AnyContext();
+                sum = new(persistenceId, sum.Highest > 0 ? sum.Highest : highest, sum.Writes + writes, sum.Snapshots + snapshots);
+            }
+
+            return sum;
+        },
+        CancellationToken.None);
+
+    /// <inheritdoc cref="JournalBrowser.MeasureAsync"/>
+    public async Task<(long Count, long SizeBytes)> MeasureAsync(char kind, KeyName id)
+    {
+        var parts = id.Span.IsEmpty
+            ? (await router.RequireAllAsync(CancellationToken.None).AnyContext()).Parts
+            : (await router.GetViewAsync(CancellationToken.None).AnyContext()).GetChain(id);
+        var sizes = await Task.WhenAll(parts.Select(part => Open(part).MeasureAsync(kind, id))).AnyContext();
+        return (sizes.Sum(size => size.Count), sizes.Sum(size => size.SizeBytes));
+    }
+
+    private JournalBrowser Open(JournalPart part) => new(new(part.Other), router.Keys);
+}

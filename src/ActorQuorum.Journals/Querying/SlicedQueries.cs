@@ -1,0 +1,224 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Querying;
+
+/// <summary>Runs the <see cref="JournalQueries"/> of all clusters as one query. Only the events of one id have an order.</summary>
+internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
+{
+    private const int MapChanges = -1;
+
+    /// <summary>Limits all queries except the one for a persistence id.</summary>
+    public SliceRange Slices { get; init; } = SliceRange.All;
+
+    /// <inheritdoc cref="ChainReader.ToleratesHoles"/>
+    public bool ToleratesHoles { get; init; }
+
+    /// <inheritdoc cref="IndexMerge.ReportsCatchingUp"/>
+    public bool ReportsCatchingUp { get; init; }
+
+    /// <inheritdoc cref="JournalQueries.PageEvents"/>
+    public int PageEvents { get; init; } = 1;
+
+    /// <inheritdoc cref="JournalQueries.ReadKept"/>
+    public Func<JournalPart, long, long, CancellationToken, Task<List<FoundEvent>>>? ReadKept { get; init; }
+
+    public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
+        string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        await FindMapAsync(cancellationToken).AnyContext();
+        await using var watching = IsLive ? Router.Watch.Use() : null;
+        while (from <= to)
+        {
+            var view = Router.Current!;
+            await using var feeds = new Feeds<IEnumerable<FoundEvent>>(cancellationToken, view.Outdated);
+            feeds.Add(0, token => ByPersistenceIdAsync(view, persistenceId, from, to, token));
+            IEnumerable<FoundEvent>? page = null;
+            while (await TryAsync(async () => page = await feeds.NextAsync().AnyContext(), cancellationToken).AnyContext())
+            {
+                if (feeds.IsOutdated) break;
+                if (page is null) yield break;
+                List<FoundEvent> events = [.. page];
+                if (events is [.., var last]) from = last.Event.SequenceNr + 1;
+                yield return events;
+            }
+        }
+    }
+
+    /// <summary>Returns the events after a position that have a tag, or all of them if the tag is null.</summary>
+    public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByTagAsync(
+        string? tag, JournalPosition position, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        position = position.For(Slices);
+        await RepeatAsync(() => RequireKnownAsync(position, cancellationToken), cancellationToken).AnyContext();
+        await using var watching = IsLive ? Router.Watch.Use() : null;
+        for (var hasReturned = false; ;)
+        {
+            var view = Router.Current!;
+            await using var merge = new IndexMerge(
+                view, position, (part, offset, token) => Open(view, part).ByTagAsync(tag, offset, token), cancellationToken)
+            {
+                HasReturned = hasReturned, ReportsCatchingUp = ReportsCatchingUp,
+            };
+            if (!hasReturned && view.Parts.Length > 1) await RequireIssuedAsync(view, merge, cancellationToken).AnyContext();
+            while (await merge.NextAsync().AnyContext() is { } page) yield return page;
+            if (!merge.IsOutdated) yield break;
+            position = merge.Position;
+            hasReturned = merge.HasReturned;
+        }
+    }
+
+    /// <summary>Begins with the last events. Among several clusters, the timestamps decide which those are.</summary>
+    public IAsyncEnumerable<IEnumerable<FoundEvent>> FromEndAsync(string? tag, int count) =>
+        FromFoundAsync(tag, (start, token) => start.FromEndAsync(tag, count, token));
+
+    /// <summary>Begins with the first event of a time or later. Writers' clocks differ, so every event after it is returned.</summary>
+    public IAsyncEnumerable<IEnumerable<FoundEvent>> FromTimeAsync(string? tag, long ticks)
+    {
+        var hasBegun = false;
+        return FromFoundAsync(tag, (start, token) => start.AtAsync(tag, ticks, token))
+            .Select(page => page.Where(found => (hasBegun |= found.Event.Timestamp >= ticks) || found.Event.Damage is not null));
+    }
+
+    /// <summary>An id is listed by the cluster in which it began. So these queries go on when the map changes.</summary>
+    public async IAsyncEnumerable<IEnumerable<string>> PersistenceIdsAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        await FindMapAsync(cancellationToken).AnyContext();
+        await using var watching = IsLive ? Router.Watch.Use() : null;
+        await using var feeds = new Feeds<IEnumerable<string>>(cancellationToken, CancellationToken.None);
+        Dictionary<int, JournalPart> opened = [];
+        JournalView? known = null;
+        while (true)
+        {
+            if (known != Router.Current) OpenNewClusters(known = Router.Current!, feeds, opened);
+            if (await feeds.NextAsync().AnyContext() is { } page) yield return page;
+            else if (known == Router.Current) yield break;
+        }
+    }
+
+    private static async IAsyncEnumerable<IEnumerable<string>> WaitForNewerAsync(
+        JournalView view, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(view.Outdated, cancellationToken);
+        await Task.Delay(Timeout.InfiniteTimeSpan, Scheduler.Time, either.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        yield return [];
+    }
+
+    private Task RequireIssuedAsync(JournalView view, IndexMerge merge, CancellationToken cancellationToken) => merge.RequireIssuedAsync(
+        (part, offset) => (this with { IsLive = false }).Open(view, part).RequireIssuedAsync(offset, cancellationToken));
+
+    private void OpenNewClusters(JournalView view, Feeds<IEnumerable<string>> feeds, Dictionary<int, JournalPart> opened)
+    {
+        if (IsLive) feeds.Add(MapChanges, token => WaitForNewerAsync(view, token));
+        foreach (var cluster in view.FindClusters(Slices))
+        {
+            var part = view.Parts[cluster];
+            if (opened.TryAdd(cluster, part))
+            {
+                var queries = new JournalQueries(part.Other, Router.Keys, IsLive)
+                {
+                    Slices = Slices, CheckShare = (found, token) => RepeatAsync(() => Router.VerifyAsync(part, found, token), token),
+                };
+                feeds.Add(cluster, queries.PersistenceIdsAsync);
+            }
+            else if (opened[cluster].IsMapped && opened[cluster] != part)
+            {
+                throw new QuorumException(QuorumError.Refused, $"cluster '{part.Name}' has new endpoints. Start the query again");
+            }
+        }
+    }
+
+    private JournalQueries Open(JournalView view, JournalPart part, bool? isLive = null) => new(part.Other, Router.Keys, isLive ?? IsLive)
+    {
+        Slices = Slices,
+        ReportsCatchingUp = isLive is null,
+        PageEvents = PageEvents,
+        ReadKept = ReadKept is { } read ? (after, last, token) => read(part, after, last, token) : null,
+        SharedEnd = isLive ?? IsLive ? part.SharedEnd : null,
+        CheckShare = (found, token) => RepeatAsync(() => Router.ConfirmAsync(view, part, found, token), token),
+    };
+
+    private async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
+        JournalView view, string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var id = KeyName.Of(persistenceId);
+        var owner = Open(view, view.GetOwner(id));
+        if (view.Map is not null)
+        {
+            var reader = new ChainReader(Router, isUrgent: false) { ToleratesHoles = ToleratesHoles };
+            var place = await reader.FindAsync(id, cancellationToken).AnyContext();
+            var highest = place.Record.Head;
+            await foreach (var page in reader.ReadAsync(place, from, Math.Min(to, highest), cancellationToken).AnyContext())
+                yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
+            if (!place.Record.IsErasing && (!IsLive || highest >= to)) yield break;
+            from = Math.Max(from, highest + 1);
+            owner.KnownHighest = highest;
+        }
+
+        await foreach (var page in owner.ByPersistenceIdAsync(persistenceId, from, to, cancellationToken).AnyContext()) yield return page;
+    }
+
+    private async IAsyncEnumerable<IEnumerable<FoundEvent>> FromFoundAsync(
+        string? tag, Func<IndexStart, CancellationToken, Task<JournalPosition>> find,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        var start = JournalPosition.Start;
+        await RepeatAsync(FindAsync, cancellationToken).AnyContext();
+        await foreach (var page in ByTagAsync(tag, start, cancellationToken).AnyContext()) yield return page;
+
+        async Task FindAsync() => start = await Router.RunAsync(
+            view => find(new(view, Slices, part => Open(view, part, isLive: false)), cancellationToken), cancellationToken).AnyContext();
+    }
+
+    /// <summary>A position can come from a process that has a newer map.</summary>
+    private async Task RequireKnownAsync(JournalPosition position, CancellationToken cancellationToken)
+    {
+        QuorumException? failure = null;
+        for (var cluster = 0; await Router.GetViewAsync(cancellationToken).AnyContext() is var view; cluster++)
+        {
+            if (position.Offsets.Length <= view.Parts.Length && position.PassedMoves <= (view.Map?.SealedMoves ?? 0)) return;
+            if (cluster == view.Parts.Length) break;
+            try
+            {
+                await Router.VerifyAsync(view.Parts[cluster], cancellationToken).AnyContext();
+            }
+            catch (QuorumException e)
+            {
+                failure = e;
+            }
+        }
+
+        throw failure as Exception ?? new UnknownOffsetException(
+            $"The journal '{Router.Keys.Prefix}' has fewer clusters or moves than the offset {position}. The offset belongs to another "
+            + $"journal, or cluster '{JournalMap.FirstName}' was restored from a time before the journal grew.",
+            position.GetOffset(0), resumeOffset: 0);
+    }
+
+    private Task FindMapAsync(CancellationToken cancellationToken) =>
+        RepeatAsync(() => Router.GetViewAsync(cancellationToken).AsTask(), cancellationToken);
+
+    private async Task RepeatAsync(Func<Task> step, CancellationToken cancellationToken)
+    {
+        while (!await TryAsync(step, cancellationToken).AnyContext()) cancellationToken.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>A live query waits for a cluster that cannot answer. This returns false after a pause then.</summary>
+    private async Task<bool> TryAsync(Func<Task> step, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await step().AnyContext();
+            return true;
+        }
+        catch (QuorumException e) when (IsLive && e.IsTemporary)
+        {
+            await Task.Delay(Backoff.Patient().Next(), Scheduler.Time, cancellationToken).AnyContext();
+            return false;
+        }
+    }
+}

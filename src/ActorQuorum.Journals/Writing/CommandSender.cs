@@ -1,0 +1,38 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Platform;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Journals.Writing;
+
+/// <summary>Sends the commands of a journal, which a cluster of an earlier release lacks.</summary>
+internal static class CommandSender
+{
+    public static QuorumException LacksClusters(string cluster = "the cluster") => new(
+        QuorumError.UpgradeNeeded,
+        $"{cluster} is below feature level {FeatureLevel.JournalClusters}. Run version 0.10 or later on all its members");
+
+    /// <summary>Returns the answer, or null if the cluster lacks the command. Nothing has changed then.</summary>
+    public static async Task<ReadOnlyMemory<byte>?> TrySendAsync(
+        this QuorumStore store, CommandKind kind, PackedWriter request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var result = await store.SendAsync(kind, request.Written, cancellationToken).AnyContext();
+            if (result.Code == Refusal.UnknownCommand.Code) return null;
+
+            // An earlier release takes the new flag of an append for a mistake. The cluster's name can precede that error.
+            var isMalformed = EtcdErrors.Mentions(result.Error, ErrorCode.Malformed);
+            if (isMalformed && kind == CommandKind.Append && AppendBatch.GetLevel(request.Written) > FeatureLevel.Appends) return null;
+            if (isMalformed && kind == CommandKind.ChangeJournal && JournalChange.Read(request.Written.ToArray())?.IsForProjection == true)
+                return null;
+            return QuorumStore.EnsureSuccess(result).Payload;
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.UpgradeNeeded)
+        {
+            return null;
+        }
+    }
+}

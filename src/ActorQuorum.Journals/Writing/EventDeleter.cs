@@ -1,0 +1,126 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Journals.Writing;
+
+/// <summary>Deletes events together with their index entries, oldest first. An interrupted delete can be repeated.</summary>
+internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
+{
+    private const int FirstPageRecords = 32;
+    private const int EntriesPerDelete = 128;
+
+    /// <summary>A delete can copy its records for the projections.</summary>
+    private const int RecordBytesPerDelete = 1 << 20;
+
+    private const int MaxTrimAttempts = 10;
+
+    private readonly StoreReader _reader = new(store);
+
+    /// <summary>Gets each command first. It returns false if the cluster has no records, and the command is then sent as it is.</summary>
+    public Func<DeleteBatch?, RecordTrim?, Task<bool>>? TrySendWithRecord { get; init; }
+
+    /// <summary>Returns the last sequence number that a delete may remove. Events that are stored during the delete must stay.</summary>
+    /// <param name="to">The last sequence number to delete.</param>
+    /// <param name="head">The head before the delete.</param>
+    /// <param name="mayExceed">Gets a head that is below <paramref name="to"/>, and says whether the caller can know of that.</param>
+    public static long Limit(long to, long head, Func<long, bool>? mayExceed) => to > head && mayExceed?.Invoke(head) == false
+        ? throw new QuorumException(
+            QuorumError.Refused,
+            $"the journal ends at sequence number {head}, but this actor deletes up to {to}. The cluster may have been restored, "
+            + "and may lack the snapshot that replaces these events. Restart this actor so that it recovers")
+        : Math.Min(to, head);
+
+    /// <summary>Deletes the events up to a sequence number that this cluster has.</summary>
+    public async Task DeleteAsync(KeyName id, long to, CancellationToken cancellationToken)
+    {
+        if (to <= 0) return;
+        var deletes = new DeleteBatch(keys, id, []);
+        var sizeBytes = 0L;
+        await foreach (var page in _reader.ReadPagesAsync(keys.Records(id, 0), FirstPageRecords, cancellationToken).AnyContext())
+        {
+            foreach (var entry in page)
+            {
+                var record = EventRecord.Decode(entry);
+                if (record.LastSequenceNr > to)
+                {
+                    await FlushAsync(deletes, cancellationToken).AnyContext();
+                    await TrimAsync(id, entry, record, to, cancellationToken).AnyContext();
+                    return;
+                }
+
+                // The record goes last, because a repeated delete needs it to find the entries of its tags.
+                var own = GetEntries(entry, record, [.. record.GetTags().Select(KeyName.Of), default]);
+                sizeBytes += entry.Value.Length;
+                if (deletes.Entries.Count + own.Count > EntriesPerDelete || sizeBytes > RecordBytesPerDelete)
+                {
+                    await FlushAsync(deletes, cancellationToken).AnyContext();
+                    sizeBytes = entry.Value.Length;
+                }
+
+                deletes.Entries.AddRange(own);
+            }
+        }
+
+        await FlushAsync(deletes, cancellationToken).AnyContext();
+    }
+
+    private static List<DeletedEntry> GetEntries(KeyValue stored, EventRecord record, IEnumerable<KeyName> tags) =>
+        [.. tags.Select(tag => new DeletedEntry(tag, record.Epoch, stored.CreateRevision, record.LastSequenceNr))];
+
+    private static EventRecord KeepAfter(EventRecord record, long sequenceNr) =>
+        record with { Events = [.. record.Events.Where(next => next.SequenceNr > sequenceNr)] };
+
+    /// <summary>A record can have thousands of tags, and a full store accepts only small commands.</summary>
+    public async Task FlushAsync(DeleteBatch deletes, CancellationToken cancellationToken)
+    {
+        foreach (var entries in deletes.Entries.Chunk(EntriesPerDelete))
+            await SendAsync(deletes with { Entries = [.. entries] }, cancellationToken).AnyContext();
+        deletes.Entries.Clear();
+    }
+
+    private async Task SendAsync(DeleteBatch deletes, CancellationToken cancellationToken)
+    {
+        if (TrySendWithRecord is { } send && await send(deletes, null).AnyContext()) return;
+        if (await store.TrySendAsync(CommandKind.DeleteEvents, deletes.Encode(), cancellationToken).AnyContext() is not null) return;
+        var records = deletes.Entries.Where(entry => entry.Tag.Span.IsEmpty).Select(entry => keys.Record(deletes.Id, entry.LastSequenceNr));
+        var all = records.Concat(deletes.Entries.Select(entry => Txn.Wrap(deletes.GetKey(entry))));
+        await store.CommitAsync(new TxnRequest { Success = { Txn.Fit([.. all.Select(Txn.Delete)]) } }, cancellationToken).AnyContext();
+    }
+
+    /// <summary>Deletes the first events of a record, and the index entries of the tags that only they have.</summary>
+    private async Task TrimAsync(KeyName id, KeyValue entry, EventRecord record, long to, CancellationToken cancellationToken)
+    {
+        if (record.Events[0].SequenceNr > to) return;
+        var trim = new RecordTrim(keys, id, record.LastSequenceNr, to);
+        var isSent = TrySendWithRecord is { } send && await send(null, trim).AnyContext();
+        if (!isSent && await store.TrySendAsync(CommandKind.TrimEvents, trim.Encode(), cancellationToken).AnyContext() is null)
+            await RewriteAsync(entry, to, cancellationToken).AnyContext();
+
+        // If this fails, the entries stay, and queries pass over them.
+        var unusedTags = record.GetTags().Except(KeepAfter(record, to).GetTags()).Select(KeyName.Of);
+        await FlushAsync(new(keys, id, GetEntries(entry, record, unusedTags)), cancellationToken).AnyContext();
+    }
+
+    /// <summary>Trims a record with a transaction, in a cluster that lacks the command.</summary>
+    private async Task RewriteAsync(KeyValue entry, long to, CancellationToken cancellationToken)
+    {
+        for (var attempt = 0; attempt < MaxTrimAttempts; attempt++)
+        {
+            var record = EventRecord.Decode(entry);
+            if (record.Events[0].SequenceNr > to) return;
+            var txn = new TxnRequest
+            {
+                Compare = { Txn.ModifiedAt(entry.Key, entry.ModRevision) },
+                Success = { Txn.Put(entry.Key, KeepAfter(record, to).Encode()) },
+            };
+            if ((await store.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded) return;
+            if ((await _reader.GetAsync(entry.Key, cancellationToken).AnyContext()).Entry is not { } changed) return;
+            entry = changed;
+        }
+
+        throw new QuorumException(QuorumError.Overloaded, "other deletes keep changing the same events. Repeat the delete");
+    }
+}

@@ -1,0 +1,114 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Platform;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Journals.Writing;
+
+/// <summary>Stores records in their order: with one append, or with transactions while the cluster lacks that command.</summary>
+internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, Sharing sharing = Sharing.Auto)
+{
+    private const int UsualRecordBytes = 256;
+    private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(1);
+
+    private readonly TxnCommitter _transactions = new(store, keys);
+
+    /// <summary>When the cluster last refused the form of each feature level, beginning with <see cref="FeatureLevel.Appends"/>.</summary>
+    private readonly long[] _refusedAt = new long[FeatureLevel.IdRecords - FeatureLevel.Appends + 1];
+
+    /// <inheritdoc cref="AppendBatch.ShareId"/>
+    public long? ShareId { get; init; }
+
+    /// <summary>Completes the task of each write. Returns the error if a whole request failed.</summary>
+    public async Task<Exception?> CommitAsync(List<RecordWrite> writes)
+    {
+        try
+        {
+            if (await TryAppendAsync(writes).AnyContext() is not { } refused) return await CommitInTransactionsAsync(writes).AnyContext();
+            List<Task> conflicts = [];
+            for (var i = 0; i < writes.Count; i++)
+            {
+                var result = (AppendResult)refused.Span[i];
+                if (result == AppendResult.Stored) writes[i].TrySetResult();
+                else if (result == AppendResult.Conflict) conflicts.Add(FailAsync(writes[i]));
+                else writes[i].TrySetException(new StaleRouteException(result));
+            }
+
+            await Task.WhenAll(conflicts).AnyContext();
+            return null;
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.TooLarge && writes.Count > 1)
+        {
+            await CommitAsync(writes[..(writes.Count / 2)]).AnyContext();
+            return await CommitAsync(SkipAfterFailure(writes, writes.Count / 2)).AnyContext();
+        }
+        catch (Exception e)
+        {
+            foreach (var write in writes) write.TrySetException(e);
+            return e;
+        }
+    }
+
+    /// <summary>Returns the rest of the writes. Those that would leave a hole after a failed write of their id fail too.</summary>
+    private static List<RecordWrite> SkipAfterFailure(List<RecordWrite> writes, int done)
+    {
+        foreach (var failed in writes.Take(done).Where(write => write.Task.IsFaulted))
+            foreach (var later in writes.Skip(done).Where(write => write.PersistenceId == failed.PersistenceId))
+                later.TrySetException(failed.Task.Exception!.InnerExceptions);
+        return [.. writes.Skip(done).Where(write => !write.Task.IsCompleted)];
+    }
+
+    private static bool IsRecent(ref long refusedAt) =>
+        Volatile.Read(ref refusedAt) is not 0 and var at && Scheduler.Time.GetElapsedTime(at) < s_askAgainAfter;
+
+    /// <summary>Tries the newest form first, because each checks more than the one before. Returns null if the cluster has none.</summary>
+    private async Task<ReadOnlyMemory<byte>?> TryAppendAsync(List<RecordWrite> writes)
+    {
+        for (var level = FeatureLevel.IdRecords; level >= FeatureLevel.Appends; level--)
+        {
+            var isLastChance = ShareId is not null && level == FeatureLevel.JournalClusters;
+            if (!isLastChance && IsRecent(ref _refusedAt[level - FeatureLevel.Appends])) continue;
+            if (await SendAsync(writes, level).AnyContext() is { } results) return results;
+            if (isLastChance) throw CommandSender.LacksClusters();
+            Volatile.Write(ref _refusedAt[level - FeatureLevel.Appends], Scheduler.Time.GetTimestamp());
+        }
+
+        return null;
+    }
+
+    private Task<ReadOnlyMemory<byte>?> SendAsync(List<RecordWrite> writes, int level)
+    {
+        var request = AppendBatch.Begin(keys, writes.Count, (writes.Count + 1) * UsualRecordBytes, sharing, level, ShareId);
+        var scratch = new PackedWriter(UsualRecordBytes);
+        foreach (var write in writes)
+        {
+            write.AddTo(request, scratch);
+            if (ShareId is not null) request.Number(write.Continues ? 1 : 0);
+            if (level >= FeatureLevel.IdRecords) AppendBatch.WriteWriters(request, write.Writer, write.KnownWriter);
+        }
+
+        return store.TrySendAsync(CommandKind.Append, request, CancellationToken.None);
+    }
+
+    private async Task FailAsync(RecordWrite write)
+    {
+        var (head, _) = await new StoreReader(store).GetAsync(keys.Head(write.Id), CancellationToken.None).AnyContext();
+        write.Refuse(IdRecord.Decode(head));
+    }
+
+    private async Task<Exception?> CommitInTransactionsAsync(List<RecordWrite> writes)
+    {
+        while (writes.Count > 0)
+        {
+            var (ids, operations) = (new HashSet<string>(), 1);
+            bool Fits(RecordWrite write) => ids.Add(write.PersistenceId) && (operations += write.OperationCount) <= Txn.MaxFlatOperations;
+            var count = Math.Max(1, writes.TakeWhile(Fits).Count());
+            var failure = await _transactions.CommitAsync(writes[..count]).AnyContext();
+            if (failure is QuorumException { Error: not (QuorumError.Refused or QuorumError.TooLarge) }) throw failure;
+            writes = SkipAfterFailure(writes, count);
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,95 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Journals.Writing;
+
+/// <summary>Stores the records of different persistence ids in one transaction, in the current <see cref="Epoch"/>.</summary>
+/// <remarks>For clusters without the append command. A transaction is sent again only if it has had no effect.</remarks>
+internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
+{
+    private const int MaxEpochChanges = 100;
+
+    private readonly StoreReader _reader = new(store);
+    private volatile Epoch _epoch = Epoch.First;
+
+    /// <summary>Completes the task of each write. Returns the error if the whole transaction failed.</summary>
+    public async Task<Exception?> CommitAsync(IReadOnlyList<RecordWrite> writes)
+    {
+        try
+        {
+            if (await TryCommitAsync(writes).AnyContext())
+                foreach (var write in writes) write.TrySetResult();
+            else if (writes is [var only]) await ResolveConflictAsync(only).AnyContext();
+            else await CommitSeparatelyAsync(writes).AnyContext();
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.TooLarge && writes.Count > 1)
+        {
+            await CommitSeparatelyAsync(writes).AnyContext();
+        }
+        catch (Exception e)
+        {
+            foreach (var write in writes) write.TrySetException(e);
+            return e;
+        }
+
+        return null;
+    }
+
+    private async Task CommitSeparatelyAsync(IReadOnlyList<RecordWrite> writes) =>
+        await Task.WhenAll(writes.Select(write => CommitAsync([write]))).AnyContext();
+
+    private async Task ResolveConflictAsync(RecordWrite write)
+    {
+        var (head, _) = await _reader.GetAsync(keys.Head(write.Id), CancellationToken.None).AnyContext();
+        write.Refuse(IdRecord.Decode(head));
+    }
+
+    /// <summary>Returns false if the comparison of a head failed.</summary>
+    private async Task<bool> TryCommitAsync(IReadOnlyList<RecordWrite> writes)
+    {
+        for (var changes = 0; changes < MaxEpochChanges; changes++)
+        {
+            var epoch = _epoch;
+            var (response, _) = await store.CommitAsync(Build(writes, epoch), CancellationToken.None).AnyContext();
+            if (response.Succeeded) return true;
+            var current = Epoch.Read(response.Responses[0].ResponseRange);
+            if (response.Responses[1].ResponseRange.Kvs is [var lastWrite] && lastWrite.ModRevision >= current.End)
+                current = await StartEpochAfterAsync(current).AnyContext();
+            if (current == epoch) return false;
+            _epoch = current;
+        }
+
+        throw new QuorumException(
+            QuorumError.Overloaded, $"other writers overtook this write {MaxEpochChanges} times, and nothing was stored. Reduce the load");
+    }
+
+    /// <summary>Returns the new epoch, which another writer may have started.</summary>
+    private async Task<Epoch> StartEpochAfterAsync(Epoch ended)
+    {
+        var txn = new TxnRequest
+        {
+            Compare = { Txn.ModifiedAt(keys.Epoch, ended.Start) },
+            Success = { Txn.Put(keys.Epoch, PackedWriter.Empty), Txn.Get(keys.Epoch) },
+            Failure = { Txn.Get(keys.Epoch) },
+        };
+        var (response, _) = await store.CommitAsync(txn, CancellationToken.None).AnyContext();
+        return Epoch.Read(response.Responses[^1].ResponseRange);
+    }
+
+    /// <summary>Flat transactions on single keys need no cost estimate on the nodes, and their responses stay below 2 KiB.</summary>
+    private TxnRequest Build(IReadOnlyList<RecordWrite> writes, Epoch epoch)
+    {
+        var txn = new TxnRequest
+        {
+            Compare = { Txn.ModifiedAt(keys.Epoch, epoch.Start), Txn.ModifiedBefore(keys.LastWrite, epoch.End) },
+            Failure = { Txn.Get(keys.Epoch), Txn.Get(keys.LastWrite) },
+        };
+        List<RequestOp> puts = [Txn.Put(keys.LastWrite, PackedWriter.Empty)];
+        var position = -1;
+        foreach (var write in writes) write.AddTo(txn, puts, keys, epoch, position += write.EventCount);
+        txn.Success.Add(Txn.Fit(puts));
+        return txn;
+    }
+}

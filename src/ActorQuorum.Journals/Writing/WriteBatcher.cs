@@ -1,0 +1,99 @@
+using System.Diagnostics;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Writing;
+
+/// <summary>Combines the writes that queue up while earlier appends are in progress. No write waits for a timer.</summary>
+internal sealed class WriteBatcher(RecordCommitter committer)
+{
+    /// <summary>Writes are combined up to this size. A larger write gets its own append.</summary>
+    public const int MaxBatchBytes = 256 << 10;
+
+    private const int MaxSenders = 4;
+    private const int LongQueue = 128;
+    private const long MaxQueuedBytes = 256 << 20;
+
+    private readonly Queue<RecordWrite> _queue = new();
+    private long _queuedBytes;
+    private int _senders;
+
+    /// <summary>Whether a further append is worth its fixed cost.</summary>
+    private bool IsLong => _queue.Count >= LongQueue || _queuedBytes >= MaxBatchBytes;
+
+    /// <summary>Takes as many writes as one append can have, and at least one.</summary>
+    public static List<RecordWrite> TakeBatch(Queue<RecordWrite> waiting)
+    {
+        List<RecordWrite> batch = [];
+        var (keys, bytes) = (0, 0L);
+        while (batch.Count < AppendBatch.MaxRecords && waiting.TryPeek(out var next))
+        {
+            (keys, bytes) = (keys + next.OperationCount, bytes + next.SizeBytes);
+            if (batch.Count > 0 && (keys > AppendBatch.MaxKeys || bytes > MaxBatchBytes)) break;
+            batch.Add(waiting.Dequeue());
+        }
+
+        return batch;
+    }
+
+    /// <summary>Stores a record. The previous write of its persistence id must have completed.</summary>
+    public Task WriteAsync(RecordWrite write)
+    {
+        lock (_queue)
+        {
+            if (_queuedBytes + write.SizeBytes > MaxQueuedBytes)
+                throw new QuorumException(QuorumError.Overloaded, $"{MaxQueuedBytes >> 20} MiB of events are waiting. Reduce the load");
+            _queue.Enqueue(write);
+            _queuedBytes += write.SizeBytes;
+            if (_senders == MaxSenders || (_senders > 0 && !IsLong)) return write.Task;
+            _senders++;
+        }
+
+        _ = Scheduler.Run(SendAsync);
+        return write.Task;
+    }
+
+    private async Task SendAsync()
+    {
+        Activity.Current = null;
+        while (TakeBatch() is { } batch)
+        {
+            if (batch.Exists(write => write.CancellationToken.IsCancellationRequested))
+                batch.RemoveAll(write => write.CancellationToken.IsCancellationRequested && write.TrySetCanceled(write.CancellationToken));
+            if (batch.Count == 0) continue;
+            var failure = await committer.CommitAsync(batch).AnyContext();
+
+            // Otherwise the waiting writes would run into Akka's timeout, which does not name the cause.
+            if (failure is QuorumException { Error: QuorumError.NoLeader or QuorumError.LeaderUnreachable })
+                foreach (var write in TakeAll()) write.TrySetException(failure);
+        }
+    }
+
+    /// <summary>Returns null, and ends the calling sender, if it is not needed.</summary>
+    private List<RecordWrite>? TakeBatch()
+    {
+        lock (_queue)
+        {
+            if (_queue.Count == 0 || (_senders > 1 && !IsLong))
+            {
+                _senders--;
+                return null;
+            }
+
+            var batch = TakeBatch(_queue);
+            _queuedBytes -= batch.Sum(write => write.SizeBytes);
+            return batch;
+        }
+    }
+
+    private RecordWrite[] TakeAll()
+    {
+        lock (_queue)
+        {
+            RecordWrite[] all = [.. _queue];
+            _queue.Clear();
+            _queuedBytes = 0;
+            return all;
+        }
+    }
+}

@@ -1,0 +1,11 @@
+namespace ActorQuorum.Proofs.Loads;
+
+/// <summary>The sizes that a <see cref="LoadShape"/> is drawn for: tiny ones in the simulator, and real ones for processes.</summary>
+/// <param name="RequestBytes">The nodes' <c>limits.request-size</c>. No generated request is larger.</param>
+/// <param name="MinDiskBytes">The smallest disk.</param>
+/// <param name="MaxDiskBytes">The largest disk.</param>
+internal sealed record LoadScale(int RequestBytes, long MinDiskBytes, long MaxDiskBytes)
+{
+    /// <summary>The bytes of a request that keys and values may take. The rest is for its headers and its lease.</summary>
+    public int PayloadBytes => RequestBytes - 256;
+}

@@ -1,0 +1,136 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Writing;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Programs;
+using Google.Protobuf;
+
+namespace ActorQuorum.Proofs.Loads;
+
+/// <summary>Sends the operations of one writer to a simulated cluster.</summary>
+internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
+{
+    /// <summary>About what the index needs for a key, besides the key itself.</summary>
+    private const int KeyOverheadBytes = 150;
+
+    /// <summary>Parsing nested transactions is slow, so they count more, and a run sends fewer.</summary>
+    private const int NestedCostFactor = 8;
+
+    private static readonly PersistenceKeys s_journal = new("pressure");
+    private static readonly TimeSpan s_renewalPause = TimeSpan.FromSeconds(1);
+
+    private readonly QuorumStore _store = client.Store;
+    private readonly Dictionary<string, long> _highest = [];
+    private readonly HashSet<long> _heldLeases = [];
+
+    /// <summary>Estimates how much an operation adds to the store or to the log.</summary>
+    public static long GetCostBytes(LoadOperation operation) => operation switch
+    {
+        LoadOperation.Write(TxnRequest { Success: [{ RequestTxn: not null }, ..] } txn) => NestedCostFactor * txn.CalculateSize(),
+        LoadOperation.Write(TxnRequest txn) => txn.CalculateSize() + (KeyOverheadBytes * txn.Success.Count),
+        LoadOperation.Write(var request) => request.CalculateSize() + KeyOverheadBytes,
+        LoadOperation.AppendEvents append => (append.Events * append.EventBytes) + (AppendRecord.UntaggedKeys * KeyOverheadBytes),
+        _ => 0,
+    };
+
+    /// <summary>Makes one call of the client.</summary>
+    /// <exception cref="QuorumException">The operation was refused, or its outcome is unknown.</exception>
+    public async Task SendAsync(LoadOperation operation)
+    {
+        switch (operation)
+        {
+            case LoadOperation.Write(var request):
+                await ProposeAsync(request);
+                break;
+            case LoadOperation.Delete(var request):
+                await ProposeAsync(request);
+                if (request is LeaseRevokeRequest revoke) _heldLeases.Remove(revoke.ID);
+                break;
+            case LoadOperation.HoldLease(var id, var ttlSeconds):
+                await ProposeAsync(new LeaseGrantRequest { ID = id, TTL = ttlSeconds });
+                _heldLeases.Add(id);
+                program.Start(() => RenewAsync(id));
+                break;
+            case LoadOperation.AbandonLease(var id):
+                _heldLeases.Remove(id);
+                break;
+            case LoadOperation.AppendEvents append:
+                await AppendAsync(append);
+                break;
+            case LoadOperation.DeleteEvents(var id, var keptEvents):
+                var last = await GetHighestAsync(id) - keptEvents;
+                if (last > 0) await new EventDeleter(_store, s_journal).DeleteAsync(KeyName.Of(id), last, default);
+                break;
+        }
+    }
+
+    private static ReadOnlyMemory<byte> Encode(IMessage request) => request switch
+    {
+        PutRequest => Command.Encode(CommandKind.Put, request),
+        DeleteRangeRequest => Command.Encode(CommandKind.DeleteRange, request),
+        CompactionRequest => Command.Encode(CommandKind.Compact, request),
+        TxnRequest => Command.Encode(CommandKind.Txn, request),
+        LeaseGrantRequest grant => LeaseRequests.Grant(grant.ID, grant.TTL),
+        LeaseRevokeRequest revoke => LeaseRequests.Revoke(revoke.ID),
+        _ => throw new ArgumentException($"A load has no {request.Descriptor.Name}.", nameof(request)),
+    };
+
+    private async Task ProposeAsync(IMessage request)
+    {
+        var result = await client.Client.Gateway.ProposeAsync(Encode(request), default);
+
+        // The alarm can enter the log just before a command.
+        if (result.Error == EtcdErrors.NoSpace) throw new QuorumException(QuorumError.NoSpace, result.Error);
+
+        // A write that was repeated after a crash has taken effect, even if its answer is gone.
+        if (result.Error == Refusal.AnswerNotKept.Error) return;
+
+        // A lease can expire before its put arrives, and a repeated grant, revocation or compaction finds its work done.
+        var isExpected = result.IsSuccess || request is CompactionRequest || result.Error!.Contains("lease", StringComparison.Ordinal);
+        if (!isExpected) throw new GuaranteeViolationException("ValidRequestsSucceed", $"a {request.Descriptor.Name}: {result.Error}");
+    }
+
+    private async Task RenewAsync(long id)
+    {
+        while (_heldLeases.Contains(id))
+        {
+            try
+            {
+                await client.Client.Gateway.QueryAsync(LeaseRequests.KeepAlive(id), Consistency.Serializable, default);
+            }
+            catch (QuorumException)
+            {
+                // ServiceProbes checks that keep-alives are answered.
+            }
+
+            await Task.Delay(s_renewalPause, program.Time);
+        }
+    }
+
+    private async Task<long> GetHighestAsync(string id)
+    {
+        if (_highest.TryGetValue(id, out var known)) return known;
+        var (highest, _) = await new EventReader(new(_store), s_journal).ReadHighestAsync(KeyName.Of(id), default);
+        return highest;
+    }
+
+    private async Task AppendAsync(LoadOperation.AppendEvents append)
+    {
+        var highest = await GetHighestAsync(append.PersistenceId);
+        var write = new RecordWrite(append.PersistenceId, highest, default);
+        for (var i = 1; i <= append.Events; i++)
+            write.Add([new(highest + i, 0, "", "", [], new(0, "", new byte[append.EventBytes]))], append.EventBytes);
+
+        // After a failure, only the store knows the highest number.
+        _highest.Remove(append.PersistenceId);
+        await new RecordCommitter(_store, s_journal).CommitAsync([write]);
+        await write.Task;
+        _highest[append.PersistenceId] = highest + append.Events;
+    }
+}

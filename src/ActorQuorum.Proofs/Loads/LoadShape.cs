@@ -1,0 +1,129 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core;
+
+namespace ActorQuorum.Proofs.Loads;
+
+/// <summary>
+/// The workload and the limits of a run under pressure. Each seed leaves most features out, because an even mix of everything never
+/// fills anything (Groce and others 2012, "Swarm testing"). A shape does not depend on the simulator.
+/// </summary>
+internal sealed record LoadShape
+{
+    /// <summary>A key holds its writer's prefix and its own number.</summary>
+    public const int MinKeyBytes = 28;
+
+    /// <summary>The default of <c>server.max-txn-ops</c>.</summary>
+    public const int UsualTxnOperations = 128;
+
+    private const int WideTxnOperations = 500;
+    private const int SeedsPerHardship = 4;
+
+    public required ulong Seed { get; init; }
+
+    public required LoadScale Scale { get; init; }
+
+    /// <summary>One element for each writer. A writer has one request under way at a time.</summary>
+    public required ImmutableArray<LoadKind> Writers { get; init; }
+
+    public required ImmutableArray<Hardship> Hardships { get; init; }
+
+    public required int KeyBytes { get; init; }
+
+    /// <summary>Whether long keys differ only at their end. Otherwise they are random.</summary>
+    public required bool HasCommonPrefix { get; init; }
+
+    public required int ValueBytes { get; init; }
+
+    /// <summary>The number of keys that a writer overwrites, or keeps before it deletes.</summary>
+    public required int KeyCount { get; init; }
+
+    /// <summary>The number of puts in a request. More than one make a transaction.</summary>
+    public required int PutsPerRequest { get; init; }
+
+    public required DeleteStyle Deletes { get; init; }
+
+    /// <summary>Whether a large lease is revoked. Otherwise it expires.</summary>
+    public required bool RevokesLeases { get; init; }
+
+    /// <summary>Whether a sixteenth of the keys stay when the writers clean up.</summary>
+    public required bool KeepsSomeKeys { get; init; }
+
+    public required long DiskBytes { get; init; }
+
+    /// <summary>The value that the nodes need for <c>server.max-txn-ops</c>.</summary>
+    public int MaxTxnOperations => Math.Max(UsualTxnOperations, PutsPerRequest);
+
+    public static LoadShape Draw(ulong seed, LoadScale scale)
+    {
+        var random = new SplitMix64(seed ^ 0x10AD_54A9);
+        var keyBytes = DrawKeyBytes(random, scale);
+        var valueBytes = DrawValueBytes(random, scale.PayloadBytes - keyBytes);
+        var fittingPuts = Math.Max(1, scale.PayloadBytes / (keyBytes + valueBytes + LoadKeys.OperationOverheadBytes));
+        return new()
+        {
+            Seed = seed,
+            Scale = scale,
+            KeyBytes = keyBytes,
+            ValueBytes = valueBytes,
+            Writers = DrawWriters(random),
+            Hardships = [.. Enum.GetValues<Hardship>().Where(_ => random.Below(SeedsPerHardship) == 0)],
+            HasCommonPrefix = random.Below(3) == 0,
+            KeyCount = Pick(random, 8, 128, 1000, 10_000),
+            PutsPerRequest = Math.Min(fittingPuts, Pick(random, 1, 16, UsualTxnOperations, UsualTxnOperations, WideTxnOperations)),
+            Deletes = Pick(random, Enum.GetValues<DeleteStyle>()),
+            RevokesLeases = random.Below(2) == 0,
+            KeepsSomeKeys = random.Below(4) == 0,
+            DiskBytes = Spread(random, scale.MinDiskBytes, scale.MaxDiskBytes),
+        };
+    }
+
+    public bool Has(Hardship hardship) => Hardships.Contains(hardship);
+
+    public override string ToString()
+    {
+        var writers = string.Join(" and ", Writers.CountBy(kind => kind).Select(pair => $"{pair.Value} x {pair.Key}"));
+        var keys = HasCommonPrefix ? "keys with a common prefix" : "random keys";
+        var leases = RevokesLeases ? "revoked" : "expire";
+        var rest = KeepsSomeKeys ? "some keys stay" : "no keys stay";
+        var hardships = Hardships.IsEmpty ? "no hardship" : string.Join(", ", Hardships);
+        return $"{writers}; {keys} of {KeyBytes} bytes, values of {ValueBytes} bytes, {PutsPerRequest} in a request, sets of {KeyCount}; "
+            + $"deletes: {Deletes}, large leases {leases}, {rest}; disks of {DiskBytes} bytes; {hardships}";
+    }
+
+    private static ImmutableArray<LoadKind> DrawWriters(SplitMix64 random)
+    {
+        // The kinds that fill a disk are more frequent.
+        LoadKind[] kinds = [.. Enum.GetValues<LoadKind>(), LoadKind.Fill, LoadKind.LargeLease, LoadKind.Overwrite];
+        var writers = Enumerable.Repeat(Pick(random, kinds), Pick(random, 1, 2, 4)).ToImmutableArray();
+        return random.Below(3) == 0 ? writers.Add(Pick(random, kinds)) : writers;
+    }
+
+    private static int DrawKeyBytes(SplitMix64 random, LoadScale scale) => random.Below(5) switch
+    {
+        0 or 1 => (int)Spread(random, MinKeyBytes, 100),
+        2 or 3 => (int)Spread(random, 100, Math.Min(1100, scale.PayloadBytes / 2)),
+        _ => (int)Spread(random, scale.PayloadBytes / 32, scale.PayloadBytes - 1),
+    };
+
+    private static int DrawValueBytes(SplitMix64 random, int maxBytes)
+    {
+        var bytes = random.Below(6) switch
+        {
+            0 or 1 or 2 => 1,
+            3 => Spread(random, 2, 64),
+            4 => Spread(random, 65, 2000),
+            _ => Spread(random, (maxBytes / 16) + 1, maxBytes),
+        };
+        return (int)Math.Min(bytes, maxBytes);
+    }
+
+    /// <summary>Draws a number from a range in which each doubling is about equally likely.</summary>
+    private static long Spread(SplitMix64 random, long min, long max)
+    {
+        var doublings = (long)Math.Ceiling(Math.Log2((double)max / min));
+        var lowest = min << (int)random.Below(doublings);
+        return lowest + random.Below(Math.Min(lowest, max - lowest + 1));
+    }
+
+    private static T Pick<T>(SplitMix64 random, params T[] choices) => choices[random.Below(choices.Length)];
+}

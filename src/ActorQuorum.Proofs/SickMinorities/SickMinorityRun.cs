@@ -1,0 +1,136 @@
+using ActorQuorum.Platform;
+using ActorQuorum.Proofs.Loads;
+using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.Replicas;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Programs;
+
+namespace ActorQuorum.Proofs.SickMinorities;
+
+/// <summary>
+/// Checks that a sick member is no worse than a dead one. A minority of the voters, and perhaps a learner, each get a
+/// <see cref="Sickness"/>. The others must soon serve all kinds of request, and nothing excuses them. After the cure, the sick ones must
+/// return by themselves.
+/// </summary>
+internal sealed class SickMinorityRun
+{
+    /// <summary>The longest time for which a sickness may disturb the clients of the other members.</summary>
+    public static readonly TimeSpan MaxOutage = TimeSpan.FromSeconds(5);
+
+    private const int DiskBytes = 60 * PressureSettings.SegmentBytes;
+    private const double SettleSeconds = 90;
+
+    private static readonly TimeSpan s_maxRound = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(700);
+
+    private readonly ProgramSet _programs;
+    private readonly List<SickMember> _sick = [];
+    private bool _isEnding;
+
+    /// <summary>Uses only the seed and the trace of the options.</summary>
+    public SickMinorityRun(SimulationOptions options)
+    {
+        var shape = LoadShape.Draw(options.Seed, PressureSettings.Scale) with { Hardships = [] };
+        var voters = options.Seed % 4 == 0 ? 5 : 3;
+        Cluster = new(voters, options.Seed, node => PressureSettings.Configure(node, shape) with { Election = node.Election });
+        Cluster.WriteTraceTo(options.Trace);
+        Cluster.Invariants.Snapshots.SampleBytes = PressureSettings.SegmentBytes / 4;
+        _programs = new(Cluster, new() { Seed = options.Seed, Faults = [] });
+    }
+
+    public SimulatedCluster Cluster { get; }
+
+    public IEnumerable<Sickness> Sicknesses => _sick.Select(member => member.Sickness);
+
+    /// <exception cref="GuaranteeViolationException">The cluster violated a guarantee.</exception>
+    public void Execute()
+    {
+        ChooseSick();
+        var healthy = Cluster.Nodes.Except(_sick.Select(member => member.Node)).ToList();
+        foreach (var node in healthy.Take(2))
+        {
+            _programs.Start($"user of {node.Name}", (program, _) =>
+                UseAsync(program, _programs.Connect(program, Cluster, only: node).Store, MaxOutage, holdsLock: true));
+        }
+
+        // Its member must withdraw before this client can move.
+        _programs.Start("user of all", (program, client) => UseAsync(program, client.Store, 2 * MaxOutage, holdsLock: false));
+        Cluster.RunFor(_programs.Random.Between(s_maxRound, 3 * s_maxRound));
+
+        // A disk counts as smaller only after a minute.
+        var duration = TimeSpan.FromSeconds(_programs.Random.Below(6) == 0 ? 75 : 16);
+        foreach (var member in _sick) member.Begin(duration);
+        Cluster.RunFor(duration - s_pause);
+        foreach (var member in _sick) RequireWithdrawn(member);
+
+        Cluster.RunFor(MaxOutage);
+        _isEnding = true;
+        RequireReturn();
+        _programs.Host.ThrowIfLeft();
+    }
+
+    private static bool IsServing(SimulatedNode node) => node.IsRunning && node.Actors!.View.Status.GetProblem() is null;
+
+    private void ChooseSick()
+    {
+        var random = _programs.Random;
+        var leader = Cluster.RunUntilLeader();
+        var voters = Cluster.Nodes.OrderBy(node => node != leader).ToList();
+        var sick = voters.Skip((int)random.Below(2)).Take(voters.Count / 2).ToList();
+        if (random.Below(4) == 0)
+        {
+            var learner = Cluster.Add();
+            Cluster.RunUntilEnded(Cluster.AttachLearners(leader, learner));
+            Cluster.Join(learner);
+            sick.Add(learner);
+        }
+
+        foreach (var node in Cluster.Nodes) node.Disk.CapacityBytes = DiskBytes;
+        Cluster.RunUntil(() => Cluster.Nodes.All(node => node.Level == FeatureLevel.Current), "every member knows the feature level");
+        _sick.AddRange(sick.Select(node => new SickMember(Cluster, node, random)));
+    }
+
+    /// <summary>A crowded disk can fill at any time. So this limits the sum of the outages, and not their end.</summary>
+    private async Task UseAsync(ProgramProcess program, QuorumStore store, TimeSpan maxOutage, bool holdsLock)
+    {
+        var user = new SteadyUser(program.Name, store, program.Time, valueBytes: 16 << (int)_programs.Random.Below(8));
+        await using var locks = user.CreateLocks();
+        await using var held = holdsLock ? await locks.AcquireAsync(program.Name) : null;
+        var outage = TimeSpan.Zero;
+        while (!_isEnding)
+        {
+            var startedAt = Cluster.Now;
+            var failure = await user.TryRoundAsync(s_maxRound);
+            if (held is { IsHeld: false }) throw Violation("HoldersKeepTheirLeases", $"the {program.Name} has lost its lock");
+            if (failure is not null && outage > maxOutage * _sick.Count)
+                throw Violation("HealthyMembersServe", $"after an outage of {outage.TotalSeconds:F1} s, {failure}");
+            await Task.Delay(s_pause, program.Time);
+            if (failure is not null) outage += Cluster.Now - startedAt;
+        }
+    }
+
+    private void RequireWithdrawn(SickMember member)
+    {
+        var mayServe = member.HasStopped || member.Sickness is Sickness.CrowdedDisk or Sickness.NoDescriptors;
+        if (!mayServe && IsServing(member.Node)) throw Violation("UnfitMembersWithdraw", $"{member.Node.Name} is still ready");
+    }
+
+    private void RequireReturn()
+    {
+        var deadline = Cluster.Now + TimeSpan.FromSeconds(SettleSeconds);
+        while (Cluster.Nodes.FirstOrDefault(node => !IsServing(node)) is { } absent)
+        {
+            var reason = absent.Failure?.Message ?? absent.Actors?.View.Status.GetProblem();
+            if (Cluster.Now > deadline) throw Violation("CuredMembersReturn", $"{absent.Name} is not ready: {reason}");
+            Cluster.RunFor(s_pause);
+        }
+
+        Cluster.RunUntilConverged(SettleSeconds);
+    }
+
+    private GuaranteeViolationException Violation(string guarantee, FormattableString problem) =>
+        new(guarantee, $"{FormattableString.Invariant(problem)} ({string.Join(", ", _sick)})");
+}

@@ -1,0 +1,114 @@
+using System.Text;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.DataDirectories.Live;
+
+/// <summary>Checks that the lock, the identity and the log of a running node are still in its data directory.</summary>
+internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory, WriteAheadLog log)
+{
+    /// <summary>One check opens at most this many older segments. The next one continues with the others.</summary>
+    private const int SegmentsPerCheck = 64;
+
+    private readonly FileFingerprints _segments = new(files);
+    private readonly string? _identity = HintFile.Read(files, Path.Combine(directory.Root, IdentityFile.Name));
+    private readonly string? _joined = HintFile.Read(files, Path.Combine(directory.Root, JoinFile.Name));
+    private readonly Lock _gate = new();
+    private Exception? _explained;
+    private int _nextSegment;
+
+    /// <summary>Runs on the thread that deletes segments. Writes lost identity files again, and returns their paths.</summary>
+    /// <exception cref="FileLostException">The node must stop.</exception>
+    public List<string> Check()
+    {
+        ThrowIfDetached();
+        var closed = log.ClosedSegments;
+        _segments.KeepOnly(closed.Select(segment => segment.Path));
+        for (var i = 0; i < Math.Min(closed.Length, SegmentsPerCheck); i++)
+        {
+            var (path, sizeBytes) = closed[_nextSegment = (_nextSegment + 1) % closed.Length];
+            if (_segments.FindChange(path, sizeBytes) is { } change) throw new FileLostException(path, change);
+        }
+
+        List<string> rewritten = [];
+        foreach (var (name, text) in new[] { (IdentityFile.Name, _identity), (JoinFile.Name, _joined) })
+        {
+            var path = Path.Combine(directory.Root, name);
+            if (text is null || (HintFile.Read(files, path) is { } found ? found == text : _segments.FindChange(path, 0) is null)) continue;
+
+            // The whole directory may have been replaced since the check began.
+            ThrowIfDetached();
+            SegmentFile.WriteAtomically(files, directory.Root, name, Encoding.UTF8.GetBytes(text)).Dispose();
+            rewritten.Add(path);
+        }
+
+        return rewritten;
+    }
+
+    /// <summary>Deletes the segments and the earlier eras' files that other programs held. Returns those that they still hold.</summary>
+    public List<string> DeleteLeftovers()
+    {
+        var held = directory.Leftovers?.Retry() ?? [];
+        if (log.DeleteSegments([]) is { } segment) held.Add(segment);
+        return held;
+    }
+
+    /// <summary>
+    /// Returns the error with which the node stops. If lost files have caused the failure, it says so, and leaves a <see cref="LossNote"/>.
+    /// Any thread can call this.
+    /// </summary>
+    public Exception Explain(Exception failure, bool isAlone)
+    {
+        lock (_gate) return _explained ?? (FindLoss(failure) is { } loss ? _explained = Record(loss, isAlone) : failure);
+    }
+
+    private void ThrowIfDetached()
+    {
+        log.ThrowIfLost();
+        directory.ThrowIfUnlocked();
+    }
+
+    /// <summary>Other work can fail first, for example when it creates a file. After other failures, the disk may hang.</summary>
+    private FileLostException? FindLoss(Exception failure)
+    {
+        const int NoSuchFile = 2;
+        try
+        {
+            if (failure is FileNotFoundException or DirectoryNotFoundException or DriveNotFoundException
+                or IOException { HResult: NoSuchFile })
+                ThrowIfDetached();
+            return failure as FileLostException;
+        }
+        catch (FileLostException loss)
+        {
+            return loss;
+        }
+    }
+
+    private DataDirectoryException Record(FileLostException loss, bool isAlone)
+    {
+        var (state, lastIndex) = log.Abandon(loss);
+        var text = $"{directory.Identity.MemberName} lost files of its data directory while it was running: {loss.Message}.";
+        var path = LossNote.GetPath(directory.Root, HasDirectory());
+        new LossNote(path, directory.Incarnation, state.Term, state.Vote.Value, lastIndex, text).TryWrite(files);
+        return new(
+            $"{text} It acknowledges no more writes. Find out what changed {directory.Root} or its volume. "
+            + "If you still have the files, put them back and start the node. Otherwise move the directory away, and "
+            + (isAlone ? "restore a backup with `aq snapshot restore`."
+                : $"start the node{(_joined is null ? "" : " with --join")}. It gets the data from the other members."),
+            loss);
+    }
+
+    private bool HasDirectory()
+    {
+        try
+        {
+            files.List(directory.Root);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,218 @@
+using System.Collections.Immutable;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.DataDirectories.Live;
+
+/// <summary>A node's open storage: its identity, recovered state and log.</summary>
+internal sealed class LiveStorage : IDisposable
+{
+    private readonly DataDirectory? _directory;
+
+    private LiveStorage(ulong clusterId, ulong incarnation, DurableState durable, ILogStore log, DataDirectory? directory)
+    {
+        ClusterId = clusterId;
+        Incarnation = incarnation;
+        Durable = durable;
+        RecoveredIndex = durable.LastIndex;
+        Log = log;
+        _directory = directory;
+    }
+
+    /// <summary>The configured cluster id, or the new id that <c>aq solo</c> assigned.</summary>
+    public ulong ClusterId { get; }
+
+    /// <summary>The <see cref="DataDirectory.Incarnation"/>. In-memory storage gets a new value each time it is opened.</summary>
+    public ulong Incarnation { get; }
+
+    /// <summary>The recovered state. The commands of a long log are not loaded: <see cref="ReadEntries"/> returns them.</summary>
+    public DurableState Durable { get; private set; }
+
+    /// <summary>The last index of the log at the start.</summary>
+    public long RecoveredIndex { get; }
+
+    /// <summary>Whether the directory was reset. A reset node never bootstraps a new cluster.</summary>
+    public bool IsReset { get; private init; }
+
+    /// <inheritdoc cref="IdentityFile.IsRebuilt"/>
+    public bool IsRebuilt => _directory is { Identity.IsRebuilt: true };
+
+    /// <summary>Null for an in-memory node.</summary>
+    public ClaimNote? Claim { get; private init; }
+
+    public ILogStore Log { get; }
+
+    /// <summary>The snapshot files. Null for an in-memory node, which takes a snapshot only when a follower needs one.</summary>
+    public SnapshotFiles? Snapshots { get; private init; }
+
+    /// <summary>Null for an in-memory node.</summary>
+    public ValueStore? Values { get; private init; }
+
+    /// <summary>Null for an in-memory node.</summary>
+    public DirectoryGuard? Guard { get; private init; }
+
+    public CheckTimes Checks { get; set; } = new(new MemoryFiles(), null);
+
+    /// <summary>The commands in the recovered log that refuse an earlier entry.</summary>
+    public ImmutableArray<LoggedGiveUp> GiveUps { get; private set; } = [];
+
+    /// <summary>The last command of a processor that the recovered log holds without its outcome, or zero.</summary>
+    public long LastProcessIndex { get; private init; }
+
+    /// <summary>Recovery messages for the node to log.</summary>
+    public IReadOnlyList<string> Notes { get; private set; } = [];
+
+    private long LastNotableIndex { get; init; }
+
+    /// <summary>Opens the configured storage and restores the newest snapshot into the empty <paramref name="machine"/>.</summary>
+    /// <remarks>
+    /// Set <paramref name="isReplaced"/> if the process has discarded an earlier state. An in-memory node then counts as reset.
+    /// </remarks>
+    /// <exception cref="DataDirectoryException">
+    /// The directory is locked, is incomplete or belongs to another node, or its log needs processors that this build lacks.
+    /// </exception>
+    /// <exception cref="StorageDamagedException">Bytes that were already flushed are damaged.</exception>
+    public static LiveStorage Open(
+        IFileSystem files, NodeOptions options, ClusterIdentity identity, Func<ulong> newIncarnation, KeyValueStore machine,
+        bool isReplaced = false, OpeningProgress? progress = null)
+    {
+        if (options.Storage == StorageKind.Memory)
+            return new(identity.ClusterId, newIncarnation(), DurableState.Empty, new MemoryLog(), null) { IsReset = isReplaced };
+        var self = identity.Self;
+        var losses = LossNote.Read(files, options.DataDirectory);
+        foreach (var loss in losses) loss.ThrowIfFounding(files, options.DataDirectory, identity);
+        var directory = DataDirectory.Open(files, options.DataDirectory, identity.ClusterId, self.Id, self.Name, newIncarnation);
+        try
+        {
+            new ClaimNote(files, directory).ThrowIfFound();
+            progress?.IsReading = true;
+            var storage = Open(files, directory, options.Log, machine, progress: progress);
+            progress?.IsReading = false;
+            ThrowIfProcessorMissing(storage, directory, self.Name, machine);
+            storage.TakeNotes(files, directory, losses);
+            storage.GiveUps = [.. storage.ReadNotableEntries().Select(LoggedGiveUp.From).OfType<LoggedGiveUp>()];
+            storage.NameFounders(identity);
+            if (EtcdDirectory.Find(files, directory.Root, self.Name) is { } etcd)
+                storage.Notes = [.. storage.Notes, $"{etcd} holds the data of etcd, which this node does not use."];
+            return storage;
+        }
+        catch
+        {
+            directory.Dispose();
+            throw;
+        }
+    }
+
+    /// <remarks>If <paramref name="isOwner"/> is true, disposing the storage also unlocks the directory.</remarks>
+    public static LiveStorage Open(
+        IFileSystem files, DataDirectory directory, StorageOptions options, KeyValueStore machine, bool isOwner = true,
+        OpeningProgress? progress = null)
+    {
+        var identity = directory.Identity;
+        var notes = new List<string>();
+        var values = machine.Values = new(files, EraDirectories.GetValuePath(directory.Root, identity.Era), new()
+        {
+            InlineBytes = options.InlineBytes,
+            BatchBytes = options.ValueBatchBytes,
+            FileBytes = options.SegmentSizeBytes,
+            CacheBytes = options.GetCacheBytes(),
+            IndexMemoryBytes = options.GetIndexMemoryBytes(),
+            BlockBytes = options.IndexBlockBytes,
+            ReserveBytes = options.ReserveBytes / 2,
+        });
+        var snapshots = new SnapshotFiles(files, directory.SnapshotDirectory, identity.ClusterId, values);
+        WriteAheadLog? log = null;
+        try
+        {
+            log = StoredLog.Open(files, directory, options, notes, out var group);
+            var snapshot = snapshots.Restore(() => progress?.Observe(machine.BeginRestore()) ?? machine.BeginRestore(), notes);
+            var durable = LogSnapshotReconciler.Reconcile(group, snapshot, snapshots, log, notes);
+            snapshots.DeleteOlder();
+            values.Files.DeleteUnopened();
+            log.TakeTrimJob()?.Invoke();
+            return new(identity.ClusterId, identity.Incarnation, durable, log, isOwner ? directory : null)
+            {
+                LastProcessIndex = StoredLog.FindLastProcessIndex(log, durable.Entries, group.LastNotableIndex),
+                IsReset = identity.IsReset, Snapshots = snapshots, Values = values, Notes = notes, Claim = new(files, directory),
+                LastNotableIndex = group.LastNotableIndex, Guard = new(files, directory, log), Checks = new(files, directory.Root),
+            };
+        }
+        catch
+        {
+            log?.Dispose();
+            values.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Returns the recovered entries after an index, with their commands.</summary>
+    public IEnumerable<Entry> ReadEntries(long after) => StoredLog.Load(Log, Durable.Entries.SkipWhile(entry => entry.Index <= after));
+
+    /// <summary>Returns the entries after the snapshot, up to the last that changes users, needs a processor or gives up values.</summary>
+    public IEnumerable<Entry> ReadNotableEntries() =>
+        LastNotableIndex > Durable.Snapshot.Index
+            ? ReadEntries(Durable.Snapshot.Index).TakeWhile(entry => entry.Index <= LastNotableIndex)
+            : [];
+
+    /// <summary>Frees the recovered commands once the core has taken them over.</summary>
+    public void ForgetCommands() =>
+        Durable = Durable with { Entries = [.. Durable.Entries.Where(entry => entry.Kind != EntryKind.Command)] };
+
+    /// <summary>Fails at startup, rather than later when the node applies an entry that needs the missing processor.</summary>
+    private static void ThrowIfProcessorMissing(LiveStorage storage, DataDirectory directory, string name, KeyValueStore machine)
+    {
+        if (MissingProcessors.Describe(storage.ReadNotableEntries(), machine) is not { } missing) return;
+        storage.Log.Dispose();
+        storage.Values!.Dispose();
+        throw new DataDirectoryException(
+            $"The log in {directory.LogDirectory} needs processors that this build of {name} does not have: {missing}. "
+            + $"Without them, the state of {name} would differ from the other members. "
+            + "Start it with the same build as the others. If they no longer have the processor, "
+            + "reset this node, so that it copies their state.");
+    }
+
+    /// <summary>Reports that an earlier process has lost its files, unless this directory is an older copy of them.</summary>
+    private void TakeNotes(IFileSystem files, DataDirectory directory, List<LossNote> losses)
+    {
+        try
+        {
+            foreach (var loss in losses) loss.ThrowIfForgotten(directory.Root, Incarnation, Durable);
+            foreach (var loss in losses) files.Delete(loss.Path);
+        }
+        catch
+        {
+            Log.Dispose();
+            Values!.Dispose();
+            throw;
+        }
+
+        var next = RecoveredIndex == 0 ? "It starts without data." : $"It starts with the entries up to {RecoveredIndex}.";
+        Notes = [.. Notes, .. losses.Select(loss => $"stopped before this start. {loss.Text} {next}")];
+    }
+
+    /// <summary>
+    /// A restored cluster takes its members from storage, but its seed has none. The founders are then the configured members, whose
+    /// names the identity file has already confirmed.
+    /// </summary>
+    private void NameFounders(ClusterIdentity configured)
+    {
+        if (!Durable.Snapshot.IsSeed) return;
+        var founders = configured.Members.Select(member =>
+            new ClusterMember(member.Id, 0) { IsVoter = true, Contact = new(member.Name, member.PeerAddress, member.ClientAddress) });
+        Durable = Durable with { Snapshot = Durable.Snapshot with { Membership = Membership.Empty.With(founders) } };
+    }
+
+    /// <summary>Closes the value files and unlocks the directory. It does not close the log, which the log writer owns.</summary>
+    public void Dispose()
+    {
+        Values?.Dispose();
+        _directory?.Dispose();
+    }
+}

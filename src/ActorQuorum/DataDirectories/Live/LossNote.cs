@@ -1,0 +1,67 @@
+using System.Globalization;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.DataDirectories.Live;
+
+/// <summary>
+/// The file in which a node that has lost its files tells its next start what happened (docs/internals/storage.md, "Files that go away").
+/// </summary>
+/// <param name="Path">The file: in the data directory, or next to it if the directory is gone.</param>
+/// <param name="Incarnation">The lost directory.</param>
+/// <param name="Term">The last term in its log.</param>
+/// <param name="Vote">The vote in that term.</param>
+/// <param name="LastIndex">The last entry in its log.</param>
+/// <param name="Text">What happened, as a sentence.</param>
+internal sealed record LossNote(string Path, ulong Incarnation, long Term, ulong Vote, long LastIndex, string Text)
+{
+    private const string Name = "files-lost";
+
+    /// <summary>A missing directory is not created, because the operator may want to move the original back.</summary>
+    public static string GetPath(string root, bool hasDirectory) => hasDirectory
+        ? System.IO.Path.Combine(root, Name)
+        : $"{System.IO.Path.TrimEndingDirectorySeparator(root)}.{Name}";
+
+    /// <summary>Returns the notes for a data directory.</summary>
+    public static List<LossNote> Read(IFileSystem files, string root) =>
+        [.. new[] { GetPath(root, true), GetPath(root, false) }.Select(path => Parse(path, HintFile.Read(files, path))).OfType<LossNote>()];
+
+    public bool TryWrite(IFileSystem files) => HintFile.TryWrite(
+        files, Path, string.Create(CultureInfo.InvariantCulture, $"{Text}\n{Incarnation} {Term} {Vote} {LastIndex}\n"), isDurable: true);
+
+    /// <summary>Keeps a node from founding a new cluster in the place of its lost one. Other nodes get the data from a leader.</summary>
+    public void ThrowIfFounding(IFileSystem files, string root, ClusterIdentity identity)
+    {
+        if (identity.IsJoining || identity.Members.Count > 1 || files.ListIfExists(root).Contains(IdentityFile.Name)) return;
+        throw new DataDirectoryException(
+            $"{Text} {root} is now empty, so {identity.Self.Name} would start a new cluster without data. Put the data directory back, "
+            + "or restore a backup with `aq snapshot restore`. If the cluster has other members, start this node with --join. "
+            + $"To start an empty cluster, delete {Path}.");
+    }
+
+    /// <summary>Keeps a node from using a copy of its directory that lacks a vote or entries which it has acknowledged.</summary>
+    public void ThrowIfForgotten(string root, ulong incarnation, DurableState durable)
+    {
+        var (term, vote) = (durable.State.Term, durable.State.Vote.Value);
+        if (incarnation != Incarnation || term > Term || (term == Term && (Vote == 0 || vote == Vote) && durable.LastIndex >= LastIndex))
+            return;
+        throw new DataDirectoryException(
+            $"{Text} The log in {root} is older than the lost one: it ends at entry {durable.LastIndex} in term {term}, "
+            + $"not at entry {LastIndex} in term {Term}. Put the newest files back. Otherwise "
+            + (durable.LatestMembership().Members.Length == 1
+                ? $"restore a backup, or delete {Path} to continue with the older data."
+                : "run `aq reset`, so that this node gets the data from the other members."));
+    }
+
+    /// <summary>A note that was only partly written still counts, because the loss has happened.</summary>
+    private static LossNote? Parse(string path, string? content)
+    {
+        if (content is null) return null;
+        var lines = content.Split('\n');
+        ulong[] numbers = [.. (lines.Length > 2 ? lines[^2] : "").Split(' ').Select(word => ulong.TryParse(word, out var n) ? n : 0)];
+        return numbers is [var incarnation, var term, var vote, var index]
+            ? new(path, incarnation, (long)term, vote, (long)index, lines[0])
+            : new(path, 0, 0, 0, 0, "The node has lost files while it was running.");
+    }
+}

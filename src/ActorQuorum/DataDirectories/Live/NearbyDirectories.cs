@@ -1,0 +1,80 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.DataDirectories.Live;
+
+/// <summary>
+/// Looks for data directories around one that is about to be created. After a mistake in the path, the node would start empty, which
+/// looks like a loss of all data.
+/// </summary>
+internal static class NearbyDirectories
+{
+    /// <summary>The number of subdirectories that are examined in one directory.</summary>
+    private const int MaxExamined = 100;
+
+    /// <summary>Returns a warning if a neighbouring directory has data of the same member, or null.</summary>
+    /// <exception cref="DataDirectoryException">The path is inside a data directory, or is the parent of the member's own.</exception>
+    public static string? Check(IFileSystem files, NodeOptions options)
+    {
+        if (options.Storage == StorageKind.Memory || options.DataDirectory.Length == 0) return null;
+        var (path, name) = (Path.TrimEndingDirectorySeparator(Path.GetFullPath(options.DataDirectory)), options.Name);
+        var clusterId = ClusterIdentity.Create(options).ClusterId;
+        if (Find(files, path) is not null)
+        {
+            return Path.GetDirectoryName(path) is { } above && Find(files, above)?.MemberName == name
+                ? $"uses the data directory {path}, which is inside {above}, another data directory of this member. "
+                    + "Check which one has the right data, and move the other away"
+                : null;
+        }
+
+        // A damaged identity file has its own error.
+        if (List(files.List, path).Contains(IdentityFile.Name)) return null;
+        for (var outer = Path.GetDirectoryName(path); outer is not null; outer = Path.GetDirectoryName(outer))
+        {
+            // With -n, members that share a file can have their directories inside that of the file's own node.
+            if (Find(files, outer) is { } owner
+                && (owner.MemberName == name || (clusterId != owner.ClusterId && clusterId != owner.ConfiguredClusterId)))
+                throw Mistake(name, path, $"is inside {outer}", outer, owner);
+        }
+
+        var inner = Path.Combine(path, name);
+        if (Find(files, inner) is { } own && own.MemberName == name) throw Mistake(name, path, $"contains {inner}", inner, own);
+        var nearby = ((string?[])[path, Path.GetDirectoryName(path)]).OfType<string>()
+            .SelectMany(parent => List(files.ListDirectories, parent).Take(MaxExamined).Select(child => Path.Combine(parent, child)))
+            .FirstOrDefault(other => Find(files, other)?.MemberName == name);
+        return nearby is null
+            ? null
+            : $"starts empty in the new data directory {path}, although {nearby} has data of a member with this name. "
+                + "To use that data, stop the node, and set node.data-dir (`aq etcd`: --data-dir) to that directory";
+    }
+
+    private static DataDirectoryException Mistake(string name, string path, string relation, string found, IdentityFile owner) => new(
+        $"{name} would start empty in {path}, which {relation}, the data directory of member {owner.MemberName}. "
+        + (owner.MemberName == name ? $"To use that data, set node.data-dir (`aq etcd`: --data-dir) to {found}. " : "")
+        + "To start empty, choose a separate directory. Nothing was changed.");
+
+    private static IdentityFile? Find(IFileSystem files, string directory)
+    {
+        try
+        {
+            return List(files.List, directory).Contains(IdentityFile.Name) ? IdentityFile.Read(files, directory) : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Other programs have files with this name too.
+            return null;
+        }
+    }
+
+    private static IReadOnlyList<string> List(Func<string, IReadOnlyList<string>> list, string directory)
+    {
+        try
+        {
+            return list(directory);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return [];
+        }
+    }
+}

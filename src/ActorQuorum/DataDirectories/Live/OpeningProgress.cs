@@ -1,0 +1,60 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Etcd;
+
+namespace ActorQuorum.DataDirectories.Live;
+
+/// <summary>How far a node has come in opening its data directory. Any thread can ask.</summary>
+internal sealed class OpeningProgress(string node)
+{
+    private readonly Lock _gate = new();
+    private ISnapshotSource? _snapshot;
+    private long _snapshotBytes;
+    private volatile bool _isReading;
+
+    /// <summary>Whether the node is reading its log or its snapshot.</summary>
+    public bool IsReading
+    {
+        get => _isReading;
+        set => _isReading = value;
+    }
+
+    /// <summary>Returns a restore that reports its progress to this object.</summary>
+    public IStateRestore Observe(IStateRestore restore) => new ObservedRestore(this, restore);
+
+    public string Describe()
+    {
+        lock (_gate)
+        {
+            var step = _snapshot is null
+                ? IsReading ? "it is reading its log" : "it is opening its ports"
+                : $"it has loaded {100 - (100 * _snapshot.MaxRemainingBytes / _snapshotBytes)}% of its snapshot "
+                    + $"({_snapshotBytes >> 20} MiB)";
+            return $"{node}{EtcdErrors.Starting}{step}.";
+        }
+    }
+
+    private void SetSnapshot(ISnapshotSource? source)
+    {
+        lock (_gate) (_snapshot, _snapshotBytes) = (source, Math.Max(1, source?.MaxRemainingBytes ?? 0));
+    }
+
+    private sealed class ObservedRestore(OpeningProgress progress, IStateRestore restore) : IStateRestore
+    {
+        public void Read(ISnapshotSource source)
+        {
+            progress.SetSnapshot(source);
+            try
+            {
+                restore.Read(source);
+            }
+            finally
+            {
+                progress.SetSnapshot(null);
+            }
+        }
+
+        public void Install() => restore.Install();
+
+        public void Release() => restore.Release();
+    }
+}

@@ -1,0 +1,108 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Captures;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.DataDirectories.Offline;
+
+/// <summary>
+/// A verified snapshot that an operator has named: a backup, or a node's own snapshot with its value files. Only the index is in memory,
+/// so values can be read only until this object is disposed.
+/// </summary>
+internal sealed class BackupFile : IDisposable
+{
+    private readonly SnapshotReader _reader;
+    private ValueStore? _values;
+
+    private BackupFile(SnapshotReader reader) => _reader = reader;
+
+    public SnapshotHeader Header => _reader.Header;
+
+    public KeyValueStore Store { get; } = new();
+
+    public byte[] Hash { get; } = new byte[SnapshotFormat.HashBytes];
+
+    /// <summary>The directory of the value files. Null if the file contains all its values.</summary>
+    public string? ValueDirectory { get; private set; }
+
+    /// <summary>Takes ownership of the file. Because it was copied from elsewhere, its hash is verified too.</summary>
+    /// <exception cref="SnapshotDamagedException">The file is damaged.</exception>
+    /// <exception cref="SnapshotRefusedException">The file refers to value files that are missing or damaged.</exception>
+    /// <remarks>
+    /// The keys of a file above <paramref name="maxLoadedBytes"/> go to index files instead, if its feature level has them. They are
+    /// written to the store from <paramref name="openScratch"/>, after the file has been verified.
+    /// </remarks>
+    public static BackupFile Read(
+        IFileSystem files, IFile file, string path, int inlineBytes, long maxLoadedBytes = long.MaxValue,
+        Func<ValueStore>? openScratch = null)
+    {
+        var backup = new BackupFile(new(file, path, withHash: true));
+        try
+        {
+            if (backup.Header.HasReferences) backup.ReadWithValueFiles(files, path);
+            else if (file.Length > maxLoadedBytes && HasIndexFiles(file, path)) backup.ReadIntoFiles(file, path, openScratch!);
+            else backup.ReadInPlace(file, path, inlineBytes);
+            file.Read(file.Length - backup.Hash.Length, backup.Hash);
+            return backup;
+        }
+        catch
+        {
+            backup.Dispose();
+            throw;
+        }
+    }
+
+    public void Dispose()
+    {
+        _values?.Dispose();
+        _reader.Dispose();
+    }
+
+    private static bool HasIndexFiles(IFile file, string path) =>
+        StateHead.Read(new SnapshotReader(file, path, withHash: false)).Level >= FeatureLevel.IndexFiles;
+
+    private void ReadIntoFiles(IFile file, string path, Func<ValueStore> openScratch)
+    {
+        _reader.Skip();
+        _reader.Finish();
+        _values = openScratch();
+        var (state, restore) = (new SnapshotReader(file, path, withHash: false), Store.BeginRestore(current: null));
+        var head = StateHead.Read(state);
+        restore.Read(state, head, new(_values, new(_values, _values.RequireRoom), head, earlier: null));
+        state.Finish();
+        restore.Install();
+    }
+
+    private void ReadInPlace(IFile file, string path, int inlineBytes)
+    {
+        var restore = Store.BeginRestore();
+        restore.Read(new InPlaceReader(_reader, file, path, inlineBytes));
+        _reader.Finish();
+        restore.Install();
+    }
+
+    private void ReadWithValueFiles(IFileSystem files, string path)
+    {
+        const string Advice = "To get a complete backup, run `aq snapshot save` on a running node";
+        ValueDirectory = EraDirectories.FindValues(files, path) ?? throw new SnapshotRefusedException(
+            path, $"it is a node's own snapshot, and lacks the large values, which are in that node's folder `values`. {Advice}");
+        _values = new(files, ValueDirectory, new());
+        var restore = Store.BeginRestore();
+        _ = SnapshotFile.ReadState(_reader, restore, _values, notes: []);
+        restore.Install();
+        var index = Store.View.Index;
+        var damaged = index.Older.FindDamaged() is { } file ? $"index file {file}"
+            : index.Versions().Where(new ReadableVersions(Store.View.Horizon).Accept).Select(version => version.Reference)
+                .FirstOrDefault(value => value is { } stored && !IsIntact(stored))
+                is { } reference ? $"value in {_values.Files.Describe(reference.Location)}"
+            : null;
+        if (damaged is not null)
+            throw new SnapshotRefusedException(path, $"it is a node's own snapshot, and its {damaged} is missing or damaged. {Advice}");
+    }
+
+    private bool IsIntact(ValueReference value) =>
+        _values!.Files.Read(value.Location, value.Crc, GC.AllocateUninitializedArray<byte>(value.Length)) is null;
+}

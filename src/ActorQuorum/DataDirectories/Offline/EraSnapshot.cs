@@ -1,0 +1,90 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum.DataDirectories.Offline;
+
+/// <summary>Writes the first snapshot of a new era. Its large values are in value files at once, so they never exist twice.</summary>
+internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile identity)
+{
+    private const int PieceBytes = 4 << 20;
+
+    private readonly string _valueDirectory = EraDirectories.GetValuePath(root, identity.Era);
+
+    /// <param name="machine">The state.</param>
+    /// <param name="head">The header.</param>
+    /// <param name="inherited">The previous era's files, if the state refers to them. They are taken over unread, with any damage.</param>
+    /// <param name="fileBytes">The size of new value files.</param>
+    /// <param name="salvage">Replaces the index, if that is damaged.</param>
+    public void Write(KeyValueStore machine, SnapshotHeader head, ValueFiles? inherited, long fileBytes, IndexSalvage? salvage = null)
+    {
+        // Index files never change, so they are taken over together with the value files that they refer to.
+        inherited ??= machine.View.Index.Older.Files.FirstOrDefault()?.Store.Files;
+        head = head with { HasReferences = inherited is not null || (machine.Level >= FeatureLevel.ValueFiles && HasLargeValues(machine)) };
+        var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
+        using var values = new ValueStore(files, _valueDirectory, new() { FileBytes = fileBytes });
+        var copier = new ValueCopier(values, requireRoom: _ => { });
+        if (inherited is not null) Inherit(inherited, values.Files, withIndex: salvage is null);
+        long sizeBytes;
+        using (var writer = snapshots.Begin(head))
+        using (var capture = salvage is null
+            ? machine.Files.CaptureOwn()
+            : machine.Files.Capture(old => new SalvageCapture(old, salvage, values)))
+        {
+            var references = head.HasReferences ? new ReferenceWriter(writer) : null;
+            ISnapshotSink sink = references is null ? writer : inherited is null ? new CopyingSink(references, copier) : references;
+            while (capture.WriteNext(sink, PieceBytes)) writer.Flush();
+            references?.Complete();
+            copier.Complete();
+            writer.Complete();
+            writer.Flush();
+            sizeBytes = writer.FileBytes;
+        }
+
+        snapshots.Commit(head, snapshots.GetTempPath(head.Index), sizeBytes);
+    }
+
+    private static bool HasLargeValues(KeyValueStore machine) => machine.View.Keys.Versions().Any(value => value.Reference is not null);
+
+    /// <summary>Both eras can use a linked file, because no file is changed after its node has stopped. A backup is copied.</summary>
+    private void Inherit(ValueFiles from, ValueFiles to, bool withIndex)
+    {
+        files.CreateDirectory(_valueDirectory);
+        foreach (var file in from.All.Concat(withIndex ? from.Indexes : []).Where(file => !file.IsMissing))
+        {
+            var (existing, added) = (from.GetPath(file.Number), to.GetPath(file.Number, file.IsIndex));
+            var isOwn = Path.GetDirectoryName(Path.GetDirectoryName(existing)) == Path.GetDirectoryName(_valueDirectory);
+            if (!isOwn || !files.TryLink(existing, added)) Copy(existing, added);
+        }
+
+        files.FlushDirectory(_valueDirectory);
+
+        // A new file must not get the number of a value file, even of a missing one.
+        if (withIndex) return;
+        foreach (var file in from.All) to.Open(ValueFiles.ToLocation(file.Number, 0), length: 0);
+    }
+
+    private void Copy(string from, string to)
+    {
+        using var source = files.OpenRead(from);
+        using var target = files.Open(to, create: true);
+        var buffer = new byte[Math.Min(source.Length, PieceBytes)];
+        while (source.Read(target.Length, buffer) is > 0 and var count) target.Append(buffer.AsSpan(0, count));
+        target.Flush();
+    }
+
+    private sealed class CopyingSink(ReferenceWriter inner, ValueCopier copier) : ISnapshotSink
+    {
+        public long WrittenBytes => inner.WrittenBytes;
+
+        public void Write(ReadOnlySpan<byte> bytes) => inner.Write(bytes);
+
+        public void WriteValue(StoredValue value)
+        {
+            if (value.Reference is null) inner.Write(value.Value.Span);
+            else inner.WriteReference(copier.Add(value.Read(keeps: false).Span));
+        }
+    }
+}

@@ -1,0 +1,45 @@
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.DataDirectories.Offline;
+
+/// <summary>
+/// Chooses the revision and the term at which a new cluster continues (docs/reference/key-value-store.md, "Skipped revisions"). The data
+/// does not show which numbers were used after it was saved, perhaps by an earlier restore of the same backup. But the wall clock counts
+/// faster than any cluster, so the new numbers are the current time. If the clock cannot be right, they rise by a large amount instead.
+/// </summary>
+/// <param name="now">The time on this machine.</param>
+/// <param name="savedAt">When the backup was saved, or null if the data comes from a data directory.</param>
+internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt = null)
+{
+    private static readonly DateTimeOffset s_earliest = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    // Up to this time, a revision is less than half of 2^53. JavaScript cannot represent larger numbers exactly.
+    private static readonly DateTimeOffset s_latest = new(2100, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly TimeSpan s_minFallback = TimeSpan.FromSeconds(1_000_000);
+    private static readonly TimeSpan s_maxAge = TimeSpan.FromDays(365);
+
+    /// <summary>The skips without a clock. Members that are restored on different machines must choose the same numbers.</summary>
+    public static FreshNumbers WithoutClock => new(DateTimeOffset.UnixEpoch);
+
+    public NumberSkip Revision => CountIn(TimeSpan.TicksPerMicrosecond);
+
+    public NumberSkip Term => CountIn(TimeSpan.TicksPerMillisecond);
+
+    /// <summary>A message for the operator if the clock is implausible or earlier than the backup; otherwise null.</summary>
+    public string? ClockWarning => IsInRange(now) && !(savedAt > now)
+        ? null
+        : $"The clock of this machine shows {now:u}, which is {(IsInRange(now) ? $"before the backup of {savedAt:u}" : "implausible")}. "
+            + "Revisions and terms may be lower than those of an earlier restore or recovery. "
+            + "If there was one, set the clock and create the cluster again.";
+
+    private static bool IsInRange(DateTimeOffset time) => time >= s_earliest && time < s_latest;
+
+    private NumberSkip CountIn(long ticksPerUnit)
+    {
+        if (!IsInRange(now)) return new(0, s_minFallback.Ticks / ticksPerUnit);
+
+        // With the age of the backup, a second restore skips further than the first, even if the numbers are ahead of the clock.
+        var ageTicks = savedAt is { } saved ? Math.Clamp((now - saved).Ticks, 0, s_maxAge.Ticks) : 0;
+        return new((now - DateTimeOffset.UnixEpoch).Ticks / ticksPerUnit, (s_minFallback.Ticks + ageTicks) / ticksPerUnit);
+    }
+}

@@ -1,0 +1,155 @@
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Views;
+
+namespace ActorQuorum.DataDirectories.Offline;
+
+/// <summary>The readable keys of a damaged index that no member can repair (docs/operate/recovery.md, "Save the readable keys").</summary>
+/// <remarks>
+/// A key is kept only if an ordinary lookup succeeds. That lookup fails if a damaged block may have a newer version, so an older version
+/// or a deleted key never comes back.
+/// </remarks>
+internal sealed class IndexSalvage
+{
+    private readonly RunSet _layers;
+
+    private IndexSalvage(RunSet layers, List<KeyFile> damaged)
+    {
+        _layers = layers;
+        DamagedPaths = damaged.ConvertAll(file => file.Store.Files.GetPath(file.File.Number));
+        foreach (var version in ListKept())
+        {
+            KeptKeys++;
+            if (!HasIntactValue(version)) LostValues.Add(new(version, IsCurrent: true));
+        }
+
+        Invariant.Check(LostKeys >= 0, $"a salvage has found {KeptKeys} keys in an index of {layers.NetKeys}");
+        LostRanges = LostKeys == 0 ? [] : Join(damaged.SelectMany(FindLostRanges));
+    }
+
+    public List<string> DamagedPaths { get; }
+
+    public int KeptKeys { get; }
+
+    public int LostKeys => _layers.NetKeys - KeptKeys;
+
+    /// <summary>The ranges that contain all lost keys, in order. They can also contain keys that are kept.</summary>
+    public List<KeyRange> LostRanges { get; }
+
+    /// <summary>The kept keys whose values are damaged.</summary>
+    public List<LostKey> LostValues { get; } = [];
+
+    private IEnumerable<FileRun> Runs => _layers.All.OfType<FileRun>();
+
+    /// <summary>Reads all files of a snapshot's index. Returns null if they are intact.</summary>
+    public static IndexSalvage? Find(KeyIndexRoot index)
+    {
+        var damaged = index.Older.Files.Distinct().Where(file => file.Verify().Contains(null)).ToList();
+        return damaged.Count == 0 ? null : new(index.Older, damaged);
+    }
+
+    /// <summary>Returns words such as "after a and before b".</summary>
+    public static string Describe(KeyRange keys)
+    {
+        var start = keys.From switch
+        {
+            [] => "from the first key",
+            [_, .., 0] => $"after {LostKey.GetName(keys.From.AsSpan(..^1))}",
+            _ => $"from {LostKey.GetName(keys.From)}",
+        };
+        var end = keys.To switch
+        {
+            null => "up to the last key",
+            [_, .., 0] => $"up to {LostKey.GetName(keys.To.AsSpan(..^1))}",
+            _ => $"before {LostKey.GetName(keys.To)}",
+        };
+        return $"{start}, {end}";
+    }
+
+    /// <summary>Lists the current versions of the kept keys, in key order.</summary>
+    public IEnumerable<KeyVersion> ListKept()
+    {
+        var candidates = Runs.Select(run => run.Slices.SelectMany(slice => slice.File.ListIntactKeys().Where(key => IsIn(slice, key))));
+        byte[]? previous = null;
+        foreach (var key in SortedMerge.Read(candidates, Compare))
+        {
+            if (previous is not null && Compare(previous, key) == 0) continue;
+            previous = key;
+            if (TryFindLive(key) is { } version) yield return version;
+        }
+
+        static bool IsIn(FileSlice slice, byte[] key) => slice.Range.Contains(key);
+    }
+
+    /// <summary>Returns the place of a kept value, or of its healed copy. Null if the value is in its row.</summary>
+    public ValueReference? Locate(KeyVersion version) => ValueMover.Locate(_layers.Files[0].Store, version);
+
+    private static int Compare(byte[] left, byte[] right) => left.AsSpan().SequenceCompareTo(right);
+
+    private static bool HasIntactValue(KeyVersion version)
+    {
+        try
+        {
+            version.Read(keeps: false);
+            return true;
+        }
+        catch (ValueUnavailableException)
+        {
+            return false;
+        }
+    }
+
+    private static List<KeyRange> Join(IEnumerable<KeyRange> ranges)
+    {
+        List<KeyRange> joined = [];
+        foreach (var range in ranges.Where(range => !range.IsEmpty).OrderBy(range => range.From, Comparer<byte[]>.Create(Compare)))
+        {
+            if (joined.Count > 0 && joined[^1].Overlaps(range)) joined[^1] = joined[^1].Union(range);
+            else joined.Add(range);
+        }
+
+        return joined;
+    }
+
+    private IEnumerable<KeyRange> FindLostRanges(KeyFile file)
+    {
+        var damaged = file.FindDamagedHeads().ToList();
+        foreach (var slice in Runs.SelectMany(run => run.Slices).Where(slice => slice.File == file))
+        {
+            foreach (var range in damaged) yield return range.Intersect(slice.Range);
+
+            // An unfinished merge can cut a file within a key. That key's head is then among the older versions.
+            var first = slice.Range.From;
+            if (!slice.IsWhole && !CanFindHead(slice, first)) yield return new(first, KeyRange.After(first));
+        }
+    }
+
+    private static bool CanFindHead(FileSlice slice, byte[] key)
+    {
+        try
+        {
+            slice.FindHead(key);
+            return true;
+        }
+        catch (ValueUnavailableException)
+        {
+            return false;
+        }
+    }
+
+    private KeyVersion? TryFindLive(byte[] key)
+    {
+        try
+        {
+            return _layers.FindLive(key);
+        }
+        catch (ValueUnavailableException)
+        {
+            return null;
+        }
+    }
+}

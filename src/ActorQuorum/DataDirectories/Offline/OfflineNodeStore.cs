@@ -1,0 +1,224 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
+
+namespace ActorQuorum.DataDirectories.Offline;
+
+/// <summary>The data directory of a stopped node, locked so that the node cannot start in the meantime.</summary>
+internal sealed class OfflineNodeStore : IDisposable
+{
+    /// <summary>The entries that a new cluster appends: its configuration, its feature level and the skip of revisions.</summary>
+    public const int FoundingEntries = 3;
+
+    private readonly IFileSystem _files;
+    private readonly DataDirectory _directory;
+    private readonly ClusterIdentity _configured;
+    private readonly long _segmentSizeBytes;
+    private readonly StorageOptions _options;
+    private OfflineStorage? _storage;
+
+    private OfflineNodeStore(IFileSystem files, DataDirectory directory, ClusterIdentity configured, StorageOptions options)
+    {
+        _files = files;
+        _directory = directory;
+        _configured = configured;
+        _segmentSizeBytes = options.SegmentSizeBytes;
+        _options = options;
+    }
+
+    public IdentityFile Identity => _directory.Identity;
+
+    /// <summary>Opens the data directory of the configured node.</summary>
+    /// <exception cref="DataDirectoryException">The directory does not exist, belongs to another node, or its node is running.</exception>
+    public static OfflineNodeStore Open(IFileSystem files, NodeOptions options)
+    {
+        if (options.Storage == StorageKind.Memory)
+            throw new DataDirectoryException($"{options.Name} stores nothing on disk (storage = memory). Restart it instead.");
+
+        EtcdDirectory.ThrowIfFound(files, options.DataDirectory, options.Name);
+
+        // If the node joined an existing cluster, that cluster assigned its ids. They are not in the configuration.
+        ClusterJoin? joined = JoinFile.Read(files, options.DataDirectory);
+        ClusterIdentity configured = ClusterIdentity.Create(options with { Join = joined });
+        DataDirectory directory = DataDirectory.OpenStopped(files, options.DataDirectory);
+        IdentityFile identity = directory.Identity;
+
+        // If a reset node crashes while joining another cluster, its join file and identity file can disagree. The next start fixes that.
+        bool isJoinInterrupted = identity.IsReset && joined is not null && identity.MemberName == configured.Self.Name;
+        if (isJoinInterrupted || (identity.Member == configured.Self.Id && identity.ConfiguredClusterId == configured.ClusterId))
+            return new OfflineNodeStore(files, directory, configured, options.Log);
+        directory.Dispose();
+        throw new DataDirectoryException(
+            $"The data directory {options.DataDirectory} belongs to member {identity.MemberName} ({identity.Member}) "
+            + $"of cluster {identity.ConfiguredClusterId:x16}, but the configuration specifies "
+            + $"member {configured.Self.Name} ({configured.Self.Id}) of cluster {configured.ClusterId:x16}. "
+            + DataDirectory.GetMismatchAdvice(identity, configured.Self.Id));
+    }
+
+    /// <summary>
+    /// Clears the log, the term and the vote. The node gets a new <see cref="DataDirectory.Incarnation"/>, so it cannot vote until its
+    /// cluster readmits it. The node can also join a different cluster, but never bootstraps a new one. After <see cref="MakeSolo"/>, a
+    /// reset restores the configured cluster id.
+    /// </summary>
+    /// <param name="newIncarnation">Returns a number greater than the previous incarnation.</param>
+    public void Reset(Func<ulong> newIncarnation) => Clear(newIncarnation, Identity.ConfiguredClusterId);
+
+    /// <summary>Like <see cref="Reset"/>, but keeps a cluster id that <see cref="MakeSolo"/> assigned.</summary>
+    /// <param name="newIncarnation">Returns a number greater than the previous incarnation.</param>
+    public void Repair(Func<ulong> newIncarnation) => Clear(newIncarnation, Identity.ClusterId);
+
+    /// <summary>Loads the index and the list of entries. The result is valid until the next call of any method.</summary>
+    public StoredState Read()
+    {
+        _storage?.Dispose();
+        _storage = new OfflineStorage(_files, _directory, _options);
+        return new StoredState(_storage.Snapshot, _storage.Durable) { Source = _storage };
+    }
+
+    /// <summary>
+    /// Turns the node into a cluster of one, with a new cluster id and a higher term, so that members of the old cluster ignore it. It
+    /// keeps all entries of its log, because a single node cannot know which ones were committed. Its revision and its term continue
+    /// at <see cref="FreshNumbers"/>.
+    /// </summary>
+    /// <remarks>Lost values stay lost, so that the log has the same effect as before. Its last entries give up the chosen ones.</remarks>
+    /// <returns>The new identity.</returns>
+    /// <exception cref="DataDirectoryException">
+    /// The directory has no entries, or the disk has no room for a copy of the data. Nothing was changed.
+    /// </exception>
+    public IdentityFile MakeSolo(
+        StoredState stored, Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now, IEnumerable<LostKey>? givenUp = null)
+    {
+        if (stored.LastIndex == 0)
+            throw new DataDirectoryException(
+                $"{_directory.Root} has no log entries yet. Start a new node with its own configuration instead.");
+        IdentityFile identity = Identity with
+        {
+            ClusterId = DataDirectory.NextNonZero(newClusterId),
+            Incarnation = DataDirectory.NextNonZero(newIncarnation),
+            Era = Identity.Era + 1,
+            IsReset = false,
+        };
+        ReadOnlyMemory<byte> skip = SkipCommand.Encode(new FreshNumbers(now).Revision);
+        var values = (givenUp ?? []).Select(key => (key.Version.Key, key.Version.ModRevision));
+        var giveUps = GiveUpCommand.Split(GiveUpCommand.WhenNeeded, values).Select(command => command.Encode());
+        try
+        {
+            MakeSoloDirectory(_files, _directory.Root, identity, _configured.Self, stored, _segmentSizeBytes, now, [skip, .. giveUps]);
+            return identity;
+        }
+        catch (ValueUnavailableException failure)
+        {
+            throw new DataDirectoryException(
+                $"{failure.Message} {identity.MemberName} cannot continue alone without it. Let the node run with its cluster until the "
+                + "value is healed, choose another member, or restore a backup. Nothing was changed.",
+                failure);
+        }
+    }
+
+    private void Clear(Func<ulong> newIncarnation, ulong clusterId) => DataDirectoryReset.Begin(
+        _files,
+        _directory.Root,
+        Identity with
+        {
+            ClusterId = clusterId, Incarnation = DataDirectory.NextNonZero(newIncarnation), Era = Identity.Era + 1, IsReset = true,
+        },
+        _segmentSizeBytes);
+
+    public void Dispose()
+    {
+        _storage?.Dispose();
+        _directory.Dispose();
+    }
+
+    /// <summary>Writes a new era in which the node is a cluster of one. Its log ends with the commands that skip revisions.</summary>
+    public static void MakeSoloDirectory(
+        IFileSystem files, string root, IdentityFile identity, MemberInfo self, StoredState stored,
+        long segmentSizeBytes, DateTimeOffset now, IEnumerable<ReadOnlyMemory<byte>> commands)
+    {
+        DurableState soloState = ClusterOfOne.Create(
+            stored.Durable,
+            new Voter(identity.Member, identity.Incarnation),
+            new MemberContact(self.Name, self.PeerAddress, self.ClientAddress),
+            stored.GetNewTerm(now));
+
+        // The skip is a command, because the revision is known only after the log is applied, which may need the program's processors.
+        // The only member runs this release, so it can raise the level without a leader.
+        (long index, long term) = (soloState.LastIndex, soloState.State.Term);
+        commands = [.. commands];
+        int level = commands.Select(CommandSet.Current.GetLevel).Append(CommandSet.Current.Levels[CommandKind.SkipRevisions]).Max();
+        Entry raise = new(index + 1, term, EntryKind.FeatureLevel, FeatureLevel.Encode(level));
+        IEnumerable<Entry> rest = commands.Select((command, i) => new Entry(index + 2 + i, term, EntryKind.Command, command));
+        soloState = soloState with { Entries = [.. soloState.Entries, raise, .. rest] };
+        DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, soloState, now, stored.Source, stored.Salvage);
+    }
+
+    /// <param name="Snapshot">The state in the newest snapshot, or an empty store if there is no snapshot.</param>
+    /// <param name="Durable">The log and the Raft hard state.</param>
+    internal sealed record StoredState(KeyValueStore Snapshot, DurableState Durable)
+    {
+        /// <summary>The last index known to be committed. Later entries may be committed too.</summary>
+        public long CommittedIndex => Durable.Snapshot.Index;
+
+        public long LastIndex => Durable.LastIndex;
+
+        public long LastTerm => Durable.LastTerm;
+
+        public long Term => Durable.State.Term;
+
+        /// <summary>The files that have the commands and values which are not loaded. Null for a backup.</summary>
+        public OfflineStorage? Source { get; init; }
+
+        /// <summary>When the backup was saved. Null for the state of a data directory.</summary>
+        public DateTimeOffset? SavedAt { get; init; }
+
+        /// <summary>The keys that a new cluster keeps. Null unless <see cref="CheckIndex"/> has found damage.</summary>
+        public IndexSalvage? Salvage { get; private init; }
+
+        /// <summary>Reads all index files. If one is damaged, it returns a state with a <see cref="Salvage"/>.</summary>
+        public StoredState CheckIndex()
+        {
+            if (IndexSalvage.Find(Snapshot.View.Index) is not { } salvage) return this;
+
+            // A member that joins must get the new snapshot. Applying the older entries would give it other keys.
+            var durable = Durable with
+            {
+                Base = new(Durable.Snapshot.Index, Durable.Snapshot.Term, IsReset: false),
+                Entries = [.. Durable.Entries.Where(entry => entry.Index > Durable.Snapshot.Index)],
+            };
+            return this with { Durable = durable, Salvage = salvage };
+        }
+
+        /// <summary>Reads all values of the snapshot, and returns the keys that have damaged ones.</summary>
+        /// <exception cref="ValueUnavailableException">The index is damaged, and the state has no salvage.</exception>
+        public List<LostKey> FindLostKeys()
+        {
+            if (Salvage is not null) return Salvage.LostValues;
+            var (view, scan, lost) = (Snapshot.View, new ValueScan(), new List<StoredValue>());
+            scan.Advance(view.Index, long.MaxValue, (version, _) =>
+            {
+                try
+                {
+                    version.Read(keeps: false);
+                }
+                catch (ValueUnavailableException)
+                {
+                    if (LostKey.IsInUse(view, version)) lost.Add(version);
+                }
+
+                return 0;
+            });
+            return LostKey.Group(view, lost);
+        }
+
+        /// <summary>Returns the first term of a cluster that is created from this state at the given time.</summary>
+        public long GetNewTerm(DateTimeOffset now) => new FreshNumbers(now, SavedAt).Term.ApplyTo(Math.Max(Term, LastTerm));
+    }
+}

@@ -1,0 +1,85 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum.DataDirectories.Offline;
+
+/// <summary>
+/// The snapshot and the log of a stopped node. Large values and most commands stay in their files until they are copied. Unlike
+/// <see cref="LiveStorage"/>, it writes no value files, because the operator may only want to look.
+/// </summary>
+internal sealed class OfflineStorage : IDisposable
+{
+    /// <summary>A salvage looks up all keys in order, so it reads each block many times in a row.</summary>
+    private const int CacheBytes = 4 << 20;
+
+    private readonly List<IDisposable> _open = [];
+    private readonly SnapshotFiles _snapshots;
+    private readonly WriteAheadLog _log;
+    private readonly int _inlineBytes;
+
+    /// <exception cref="StorageDamagedException">Bytes that were already flushed are damaged.</exception>
+    public OfflineStorage(IFileSystem files, DataDirectory directory, StorageOptions options)
+    {
+        var identity = directory.Identity;
+        try
+        {
+            var valueDirectory = EraDirectories.GetValuePath(directory.Root, identity.Era);
+            var values = Own(new ValueStore(files, valueDirectory, new() { CacheBytes = CacheBytes }));
+            (_snapshots, _inlineBytes) = (new(files, directory.SnapshotDirectory, identity.ClusterId, values), options.InlineBytes);
+            _log = Own(StoredLog.Open(files, directory, options, notes: [], out var group));
+            var snapshot = _snapshots.Restore(() => new InPlaceRestore(this, Snapshot.BeginRestore()), notes: []);
+            ValueFiles = snapshot?.References is null ? null : values.Files;
+            Durable = LogSnapshotReconciler.Reconcile(group, snapshot, _snapshots, _log, notes: []);
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The state in the newest snapshot, or an empty store if there is no snapshot.</summary>
+    public KeyValueStore Snapshot { get; } = new();
+
+    /// <summary>The commands of a long log are not loaded: <see cref="Load"/> returns them.</summary>
+    public DurableState Durable { get; }
+
+    /// <summary>The files that the snapshot refers to. Null if it contains all its values.</summary>
+    public ValueFiles? ValueFiles { get; }
+
+    /// <inheritdoc cref="StoredLog.Load"/>
+    public IEnumerable<Entry> Load(IEnumerable<Entry> entries) => StoredLog.Load(_log, entries);
+
+    public void Dispose()
+    {
+        foreach (var open in _open) open.Dispose();
+        _open.Clear();
+    }
+
+    private T Own<T>(T open)
+        where T : IDisposable
+    {
+        _open.Add(open);
+        return open;
+    }
+
+    /// <summary>The reader's own file is closed after the restore, so the values need a second handle.</summary>
+    private InPlaceReader ReadInPlace(SnapshotReader reader)
+    {
+        var path = _snapshots.GetPath(reader.Header.Index);
+        return new(reader, Own(_snapshots.Files.OpenRead(path)), path, _inlineBytes);
+    }
+
+    private sealed class InPlaceRestore(OfflineStorage storage, IStateRestore inner) : IStateRestore
+    {
+        public void Read(ISnapshotSource source) => inner.Read(source is SnapshotReader whole ? storage.ReadInPlace(whole) : source);
+
+        public void Install() => inner.Install();
+    }
+}

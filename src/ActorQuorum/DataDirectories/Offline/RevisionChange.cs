@@ -1,0 +1,28 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.DataDirectories.Offline;
+
+/// <summary>The change of the revision during a restore, like etcdutl's options of the same names.</summary>
+/// <param name="Bump">The least amount by which the revision rises.</param>
+/// <param name="MarksCompacted">Whether the history is compacted at the new revision.</param>
+internal readonly record struct RevisionChange(long Bump, bool MarksCompacted)
+{
+    /// <summary>A recovery takes its revision from the clock. This limit is higher, and still keeps revisions below 2^53.</summary>
+    public const long MaxBump = 4_000_000_000_000_000;
+
+    /// <summary>Returns the commands that make this change to a store.</summary>
+    /// <param name="revision">The revision of the store.</param>
+    /// <param name="skip">The skip that the restore makes in any case, or null.</param>
+    public IEnumerable<ReadOnlyMemory<byte>> ToCommands(long revision, NumberSkip? skip)
+    {
+        // A gap has at least one revision, so the smallest skip is 2.
+        if (Bump > (skip?.ApplyTo(revision) ?? revision) - revision) skip = new(0, Math.Max(2, Bump));
+        if (skip is not null) yield return SkipCommand.Encode(skip.Value);
+        if (!MarksCompacted) yield break;
+        yield return Command.Encode(
+            CommandKind.Compact, new CompactionRequest { Revision = skip?.ApplyTo(revision) ?? revision }, Caller.Process);
+    }
+}

@@ -1,0 +1,48 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.Captures;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.DataDirectories.Offline;
+
+/// <summary>
+/// Writes the keys of an <see cref="IndexSalvage"/> to new index files, and then the list of those files. The state is compacted at its
+/// own revision, because a history without the lost keys would be wrong.
+/// </summary>
+/// <param name="head">The head of the damaged state.</param>
+/// <param name="salvage">The keys.</param>
+/// <param name="store">Gets the files. It has the old value files under their old numbers.</param>
+internal sealed class SalvageCapture(StateHead head, IndexSalvage salvage, ValueStore store) : IStateCapture
+{
+    private readonly RunWriter _writer = new(store, new Horizon(head.Revision), RunSet.Empty) { Place = salvage.Locate };
+    private readonly Dictionary<long, int> _keysByLease = [];
+    private KeySizes _sizes = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
+
+    public bool AllowsReferences => true;
+
+    public bool WriteNext(ISnapshotSink sink, long budgetBytes)
+    {
+        foreach (var version in salvage.ListKept()) Add(version);
+        _writer.EndFileAtOnce(next: null);
+        _writer.RequireFile();
+        _writer.EndFileAtOnce(next: null);
+
+        var run = new FileRun(_writer.Files);
+        if (run.NetKeys != salvage.KeptKeys) throw new IOException("The damage to the index has changed. Check the disk, and try again.");
+        var compacted = head with { HasFileList = true, Compacted = head.Revision, Live = run.NetKeys, Gaps = RevisionGaps.None };
+        new FileList(compacted, new([run]), _sizes, MeasuredAt: head.Revision, _keysByLease).WriteTo((ReferenceWriter)sink);
+        return false;
+    }
+
+    public void Dispose() => _writer.Dispose();
+
+    private void Add(KeyVersion version)
+    {
+        version.CoversLive = false;
+        if (_writer.MustEndBefore(version)) _writer.EndFileAtOnce(version);
+        _writer.Add(version);
+        _sizes = _sizes.With(version, previous: null);
+        if (version.Lease != 0) _keysByLease[version.Lease] = _keysByLease.GetValueOrDefault(version.Lease) + 1;
+    }
+}

@@ -1,0 +1,193 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.DataDirectories.EtcdSnapshots;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Views;
+using Google.Protobuf;
+
+namespace ActorQuorum.DataDirectories.Offline;
+
+/// <summary>
+/// Creates a data directory from a snapshot. The whole snapshot is verified before anything is written. Large values are then copied
+/// from the file into value files. Below feature level 5, they go into the new snapshot, and the node moves them at its first start.
+/// </summary>
+/// <param name="files">The file system.</param>
+/// <param name="options">The node. Its directory must not have the data of a node or of etcd.</param>
+/// <param name="newIncarnation">Returns the incarnation of the new directory.</param>
+internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Func<ulong> newIncarnation)
+{
+    private const int Era = RestoreMark.Era;
+
+    private readonly ClusterIdentity _configured = ClusterIdentity.Create(options);
+
+    public RevisionChange Change { get; init; }
+
+    /// <summary>
+    /// Makes the node a single-node cluster with a new cluster id, a higher term and a higher revision, and closes the snapshot. Other
+    /// members can be added afterwards.
+    /// </summary>
+    public (SnapshotHeader Head, IdentityFile Identity) RestoreAlone(
+        IFile snapshot, string path, Func<ulong> newClusterId, DateTimeOffset now)
+    {
+        using var directory = new Target(files, options);
+        using var backup = directory.Read(snapshot, path);
+        var (head, machine) = (backup.Header, backup.Store);
+        directory.Lock();
+        var identity = CreateIdentity(DataDirectory.NextNonZero(newClusterId));
+        var stored = new OfflineNodeStore.StoredState(machine, After(head.Metadata, HardState.Initial)) { SavedAt = head.Created };
+        WriteOrRemove(identity, () => OfflineNodeStore.MakeSoloDirectory(
+            files, options.DataDirectory, identity, _configured.Self, stored, options.Log.SegmentSizeBytes, now,
+            Change.ToCommands(machine.Revision, new FreshNumbers(now, head.Created).Revision)));
+        return (head, identity);
+    }
+
+    /// <summary>
+    /// Makes the node a founder of a new cluster of all configured members, and closes the snapshot. The revision and the term rise by
+    /// fixed amounts.
+    /// </summary>
+    public (SnapshotHeader Head, IdentityFile Identity) RestoreFounder(IFile snapshot, string path)
+    {
+        using var directory = new Target(files, options);
+        using var backup = directory.Read(snapshot, path);
+        var (head, machine, hash) = (backup.Header, backup.Store, backup.Hash);
+        machine.RaiseLevel(head.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
+        var numbers = FreshNumbers.WithoutClock;
+        return (head, WriteSeed(directory, machine, head.Index, numbers.Term.ApplyTo(head.Term), numbers.Revision, hash, head.Created));
+    }
+
+    /// <summary>Makes the node a founder of a new cluster of all configured members. As in etcd, the revision stays.</summary>
+    public IdentityFile RestoreFounder(EtcdSnapshot snapshot)
+    {
+        using var directory = new Target(files, options);
+        return WriteSeed(directory, snapshot.Store, snapshot.Index, snapshot.Term, skip: null, snapshot.Hash, DateTimeOffset.UnixEpoch);
+    }
+
+    /// <summary>Returns a warning if the restored node lacks the disk space for its first start, or null.</summary>
+    public string? FindSpaceWarning()
+    {
+        var directory = DataDirectory.GetSnapshotDirectory(options.DataDirectory, Era);
+        using var snapshot = files.OpenRead(Path.Combine(directory, files.List(directory).Last(IsSnapshot)));
+        if (SnapshotHeader.Read(snapshot, directory, out _).HasReferences) return null;
+        var (needed, free) = (snapshot.Length + options.Log.ReserveBytes, files.GetFreeBytes(options.DataDirectory));
+        return free >= needed
+            ? null
+            : $"The node copies its data at its first start, and needs about {needed} bytes of free disk space for that. "
+                + $"Only {free} bytes are free. Free some space first, or the node keeps its values in memory.";
+
+        static bool IsSnapshot(string name) => SnapshotFiles.ParseIndex(name) is not null;
+    }
+
+    private static DurableState After(SnapshotMetadata snapshot, HardState state) =>
+        new(state, []) { Base = new(snapshot.Index, snapshot.Term, IsReset: false), Snapshot = snapshot };
+
+    /// <summary>
+    /// Writes the state as a seed (docs/internals/protocols.md, "Found a cluster on restored data"). The cluster id is a hash of the
+    /// members' names, the file and the resulting state, so only nodes that agree on all three can found a cluster together.
+    /// </summary>
+    private IdentityFile WriteSeed(
+        Target directory, KeyValueStore machine, long index, long term, NumberSkip? skip, byte[] hash, DateTimeOffset created)
+    {
+        // Only appends issue fresh offsets, and the level would not rise while a founder is absent.
+        if (machine.View.Keys.Count(PersistenceKeys.WithPrefix(ByteString.CopyFrom(Horizon.JournalRoot))) > 0)
+            machine.RaiseLevel(index, FeatureLevel.Appends);
+
+        // The only possible refusal is that the store is already compacted at its revision.
+        foreach (var command in Change.ToCommands(machine.Revision, skip)) machine.Apply(index, command);
+        var origin = $"{_configured.ClusterId:x} {Convert.ToHexString(hash)} {index:x} {term:x} {ContentDigest.Compute(machine.View)}";
+        var identity = CreateIdentity(Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(origin)))));
+        var durable = After(new(index, term, Membership.Empty, []), HardState.Initial with { Term = term });
+        directory.Lock();
+        WriteOrRemove(identity, () => DataDirectoryReset.Begin(
+            files, options.DataDirectory, identity, options.Log.SegmentSizeBytes, machine, durable, created));
+        return identity;
+    }
+
+    /// <summary>Files left by a full disk would make the next attempt refuse the directory.</summary>
+    private void WriteOrRemove(IdentityFile identity, Action write)
+    {
+        var root = options.DataDirectory;
+        try
+        {
+            write();
+        }
+        catch (IOException)
+        {
+            if (!files.ListIfExists(root).Contains(IdentityFile.Name)) DataDirectoryReset.Abandon(files, root, identity.Era);
+            throw;
+        }
+    }
+
+    private IdentityFile CreateIdentity(ulong clusterId) =>
+        new(clusterId, _configured.Self.Id, _configured.Self.Name, DataDirectory.NextNonZero(newIncarnation))
+        {
+            Era = Era, ConfiguredClusterId = _configured.ClusterId,
+        };
+
+    /// <summary>The new directory. It is locked before the first write. A large backup is unpacked in a folder of its own.</summary>
+    private sealed class Target(IFileSystem files, NodeOptions options) : IDisposable
+    {
+        private IDisposable? _lock;
+        private bool _hasScratch;
+
+        private string Scratch => Path.Combine(options.DataDirectory, "unpacked");
+
+        public void Lock()
+        {
+            try
+            {
+                _lock ??= DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
+                RestoreMark.Create(files, options.DataDirectory);
+            }
+            catch (DiskFullException full)
+            {
+                throw DataDirectoryReset.DiskIsFull(options.DataDirectory, full);
+            }
+        }
+
+        public BackupFile Read(IFile snapshot, string path)
+        {
+            try
+            {
+                var maxLoadedBytes = options.Log.GetIndexMemoryBytes() / StoreFiles.SmallIndexDivisor;
+                return BackupFile.Read(files, snapshot, path, options.Log.InlineBytes, maxLoadedBytes, OpenScratch);
+            }
+            catch (DiskFullException full)
+            {
+                throw DataDirectoryReset.DiskIsFull(options.DataDirectory, full);
+            }
+        }
+
+        public void Dispose()
+        {
+            using var held = _lock;
+            if (held is null) return;
+            if (_hasScratch) EraDirectories.DeleteFiles(files, Scratch);
+            var root = options.DataDirectory;
+            var isPartial = !files.List(root).Contains(IdentityFile.Name) && EraDirectories.FindData(files, root).Count > 0;
+            if (!isPartial) RestoreMark.Remove(files, root);
+        }
+
+        private ValueStore OpenScratch()
+        {
+            Lock();
+            _hasScratch = true;
+            EraDirectories.DeleteFiles(files, Scratch);
+            var log = options.Log;
+            return new(files, Scratch, new()
+            {
+                InlineBytes = log.InlineBytes, FileBytes = log.SegmentSizeBytes, IndexMemoryBytes = log.GetIndexMemoryBytes(),
+            });
+        }
+    }
+}

@@ -1,0 +1,83 @@
+using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Node.Checks;
+
+/// <summary>Reports the problems of the certificates that a node's ports have loaded. The ports' own timers drive it.</summary>
+internal sealed class NodeCertificates(string node, Func<ProblemBoard> getProblems, TimeProvider time)
+{
+    private static readonly TimeSpan s_warningTime = TimeSpan.FromDays(14);
+
+    private readonly Lock _gate = new();
+
+    /// <summary>Null while the port has no TLS.</summary>
+    public PortTls? Clients
+    {
+        get;
+        set
+        {
+            field = value;
+            Follow(value);
+        }
+    }
+
+    /// <inheritdoc cref="Clients"/>
+    public PortTls? Peers
+    {
+        get;
+        set
+        {
+            field = value;
+            Follow(value);
+        }
+    }
+
+    public IEnumerable<CertificateEnd> Ends => Ports.SelectMany(port => port.Loaded.Ends);
+
+    private IEnumerable<PortTls> Ports => new[] { Clients, Peers }.OfType<PortTls>();
+
+    private void Follow(PortTls? port)
+    {
+        port?.OnChecked = Report;
+        Report();
+    }
+
+    private void Report()
+    {
+        lock (_gate)
+        {
+            ReportEnds(getProblems());
+            ReportFaults(getProblems());
+        }
+    }
+
+    private void ReportEnds(ProblemBoard problems)
+    {
+        var now = time.GetUtcNow();
+        var ending = Ends.Where(end => end.Time - now < s_warningTime).ToList();
+        if (ending.MinBy(end => end.Time) is not { } first)
+        {
+            problems.Clear(ProblemKind.CertificateExpiring);
+            return;
+        }
+
+        var verb = first.Time < now ? "expired" : "expires";
+        var remedy = ending.Exists(end => end.IsAuthority)
+            ? $"Add a new authority to {ListPaths(areAuthorities: true)} on all members. Then replace each certificate of the old one."
+            : $"Replace {ListPaths(areAuthorities: false)} with a renewed certificate, and the key with its key.";
+        problems.Set(new(
+            ProblemKind.CertificateExpiring, $"The certificate in {first.File.Name} of {node} {verb} at {first.Time:u}.",
+            $"{remedy} The node loads the files without a restart."));
+
+        string ListPaths(bool areAuthorities) =>
+            string.Join(" and ", ending.Where(end => end.IsAuthority == areAuthorities).Select(end => end.File.Path).Distinct());
+    }
+
+    private void ReportFaults(ProblemBoard problems)
+    {
+        if (Ports.SelectMany(port => port.Faults).FirstOrDefault() is { } fault)
+            problems.Set(new(ProblemKind.TlsFilesUnusable, $"{node} has unusable TLS files: {fault.Description}", fault.Remedy));
+        else
+            problems.Clear(ProblemKind.TlsFilesUnusable);
+    }
+}

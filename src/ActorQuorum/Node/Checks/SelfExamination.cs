@@ -1,0 +1,47 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Node.Checks;
+
+/// <summary>Measures what <c>aq doctor</c> asks a node for. The command judges the results.</summary>
+internal static class SelfExamination
+{
+    public static Examination Take(Replica node, IFileSystem files, TimeSpan? backupAge, IEnumerable<CertificateEnd> certificates)
+    {
+        var flushes = node.View.RecentFlushes.GetCounts(node.Tally.FsyncSeconds);
+        var result = new Examination
+        {
+            ClockMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(),
+            Flushes = flushes.Sum(),
+            FlushMedianMs = 1000 * (DurationBuckets.Quantile(flushes, 0.5) ?? 0),
+            FlushP99Ms = 1000 * (DurationBuckets.Quantile(flushes, 0.99) ?? 0),
+            HeapBytes = GC.GetTotalMemory(forceFullCollection: false),
+            HeapLimitBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
+            Certificates = { certificates.Select(ToWire) },
+            Disconnected =
+            {
+                node.View.Members.Where(member => member.Id != node.Self && !node.Peers.GetConnectionStatus(member.Id).IsConnected)
+                    .Select(member => member.Name.Length > 0 ? member.Name : member.Id.ToString()),
+            },
+        };
+        if (backupAge is { } age) result.BackupAgeMs = (long)age.TotalMilliseconds;
+        try
+        {
+            if (node.Disk is not null) result.DiskFreeBytes = files.GetFreeBytes(node.Options.DataDirectory);
+            if (DescriptorAccount.Process is { IsLimited: true } descriptors)
+                (result.OpenFiles, result.MaxOpenFiles) = (descriptors.Count(), descriptors.Limit);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The command reports the missing numbers.
+        }
+
+        return result;
+    }
+
+    private static CertificateExpiry ToWire(CertificateEnd end) =>
+        new() { Setting = end.File.Name, ExpiresMs = end.Time.ToUnixTimeMilliseconds() };
+}

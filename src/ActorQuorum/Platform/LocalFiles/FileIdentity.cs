@@ -1,0 +1,113 @@
+using System.Runtime.InteropServices;
+using ActorQuorum.Platform.Files;
+using Microsoft.Win32.SafeHandles;
+
+namespace ActorQuorum.Platform.LocalFiles;
+
+/// <summary>
+/// Tells whether a path still leads to an open file. Linux compares the device and the inode, in one system call. Other systems compare
+/// the creation time. An error that does not prove a change is ignored.
+/// </summary>
+internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
+{
+    private const int CurrentDirectory = -100;
+    private const int EmptyPath = 0x1000;
+
+    /// <summary>STATX_INO and STATX_SIZE. Asking for a time would make the kernel update it at the next write.</summary>
+    private const uint InodeAndSize = 0x300;
+
+    private const uint BirthTime = 0x800;
+
+    private static bool s_hasStatx = OperatingSystem.IsLinux();
+
+    private (ulong Device, ulong Inode) _own;
+
+    /// <summary>Returns a number for the time at which a file was created, or null if the file system does not record it.</summary>
+    public static long? FindBirth(string path)
+    {
+        try
+        {
+            // On Linux, .NET reports a time of change instead.
+            if (!OperatingSystem.IsLinux()) return File.GetCreationTimeUtc(path).Ticks;
+            return GetStatus(CurrentDirectory, path, 0, BirthTime, out var status) == 0 && (status.Mask & BirthTime) != 0
+                ? unchecked(status.BirthSeconds * 1_000_000_000 + status.BirthNanoseconds)
+                : null;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            return null;
+        }
+    }
+
+    /// <inheritdoc cref="INamedFile.FindChange"/>
+    public string? FindChange(long minLength)
+    {
+        if (!s_hasStatx || !TryGetStatus(out var named)) return FindChangePortably(minLength);
+        if (_own != (named.Device, named.Inode))
+        {
+            if (GetStatus(handle, "", EmptyPath, InodeAndSize, out var own) != 0) return FindChangePortably(minLength);
+            _own = (own.Device, own.Inode);
+        }
+
+        return _own != (named.Device, named.Inode) ? FileChange.Replaced : named.Size < minLength ? FileChange.Truncated : null;
+    }
+
+    /// <inheritdoc cref="INamedFile.FindChange"/>
+    public string? FindChangePortably(long minLength)
+    {
+        try
+        {
+            // Unlike File.Exists, this call tells a missing file from a failure.
+            _ = File.GetAttributes(path);
+            return File.GetCreationTimeUtc(path) != File.GetCreationTimeUtc(handle) ? FileChange.Replaced
+                : RandomAccess.GetLength(handle) < minLength ? FileChange.Truncated
+                : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return e is FileNotFoundException or DirectoryNotFoundException ? FileChange.Missing : null;
+        }
+    }
+
+    private bool TryGetStatus(out Status status)
+    {
+        try
+        {
+            return GetStatus(CurrentDirectory, path, 0, InodeAndSize, out status) == 0 && (status.Mask & InodeAndSize) == InodeAndSize;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            status = default;
+            return s_hasStatx = false;
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int GetStatus(int directory, string path, int flags, uint mask, out Status status);
+
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int GetStatus(SafeFileHandle file, string path, int flags, uint mask, out Status status);
+
+    /// <summary>Linux's <c>struct statx</c>, which is the same on all processors.</summary>
+    [StructLayout(LayoutKind.Explicit, Size = 256)]
+    private struct Status
+    {
+        [FieldOffset(0)]
+        public uint Mask;
+
+        [FieldOffset(32)]
+        public ulong Inode;
+
+        [FieldOffset(40)]
+        public long Size;
+
+        [FieldOffset(80)]
+        public long BirthSeconds;
+
+        [FieldOffset(88)]
+        public uint BirthNanoseconds;
+
+        [FieldOffset(136)]
+        public ulong Device;
+    }
+}

@@ -1,0 +1,108 @@
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Platform.LocalFiles;
+
+internal sealed class LocalFileSystem : IFileSystem
+{
+    public DescriptorAccount Descriptors => DescriptorAccount.Process;
+
+    public void CreateDirectory(string directory) => WholeFile.CreateDirectory(directory, isPrivate: true);
+
+    public IReadOnlyList<string> ListDirectories(string directory) =>
+        [.. Directory.EnumerateDirectories(directory).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
+
+    public IReadOnlyList<string> List(string directory)
+    {
+        // Windows would report an invalid parameter.
+        if (OperatingSystem.IsWindows() && File.Exists(directory)) throw new DirectoryNotFoundException($"{directory} is no directory.");
+        string[] names = Directory.GetFiles(directory);
+        for (int i = 0; i < names.Length; i++)
+            names[i] = Path.GetFileName(names[i]);
+        Array.Sort(names, StringComparer.Ordinal);
+        return names;
+    }
+
+    public IFile Open(string path, bool create) => OpenWhenFree(path, () => new(path, create));
+
+    public IFile OpenRead(string path) => OpenWhenFree(path, () => LocalFile.OpenRead(path));
+
+    public IFile OpenReadAtOnce(string path) => LocalFile.OpenRead(path);
+
+    public void Rename(string from, string to) => HeldFiles.Wait(to, () => TryRename(from, to), Thread.Sleep);
+
+    public bool TryRename(string from, string to)
+    {
+        if (OperatingSystem.IsWindows()) return WindowsFiles.TryMove(from, to, replaces: true);
+        File.Move(from, to, overwrite: true);
+        return true;
+    }
+
+    public bool TryLink(string existing, string added) => PlatformCalls.TryLink(existing, added);
+
+    public void Delete(string path) => HeldFiles.Wait(path, () => TryDelete(path), Thread.Sleep);
+
+    public bool TryDelete(string path)
+    {
+        try
+        {
+            File.Delete(path);
+            return true;
+        }
+        catch (Exception e) when (OperatingSystem.IsWindows() && (WindowsFiles.IsShared(e) || e is UnauthorizedAccessException))
+        {
+            // Windows denies access to a file that is mapped, or that is deleted but still open.
+            return false;
+        }
+    }
+
+    public void FlushDirectory(string directory) => PlatformCalls.FlushDirectory(directory);
+
+    public long GetFreeBytes(string directory) => FreeSpace.Measure(directory);
+
+    public long GetSizeBytes(string directory) => FreeSpace.MeasureDisk(directory).SizeBytes;
+
+    public IDisposable? TryLock(string path)
+    {
+        FileStream file;
+        try
+        {
+            file = PrivateFiles.Open(path, FileMode.OpenOrCreate, FileShare.None);
+        }
+        catch (IOException refusal) when (WindowsFiles.IsShared(refusal) || PlatformCalls.IsHeldElsewhere(refusal.HResult))
+        {
+            return null;
+        }
+
+        // Lock the file explicitly on Unix. FileShare.None also locks it, but an environment variable can disable .NET's file locking.
+        try
+        {
+            if (OperatingSystem.IsWindows() || PlatformCalls.TryLockExclusively(file.SafeFileHandle, path))
+                return new HeldLock(file, path);
+        }
+        catch
+        {
+            file.Dispose();
+            throw;
+        }
+
+        file.Dispose();
+        return null;
+    }
+
+    private static LocalFile OpenWhenFree(string path, Func<LocalFile> open)
+    {
+        LocalFile? file = null;
+        HeldFiles.Wait(path, () => WindowsFiles.TryUse(() => file = open()), Thread.Sleep);
+        return file!;
+    }
+
+    private sealed class HeldLock(FileStream file, string path) : INamedFile, IDisposable
+    {
+        private readonly FileIdentity _identity = new(file.SafeFileHandle, path);
+
+        /// <summary>Windows lets nobody delete or rename a file that is open exclusively.</summary>
+        public string? FindChange() => OperatingSystem.IsWindows() ? null : _identity.FindChange(minLength: 0);
+
+        public void Dispose() => file.Dispose();
+    }
+}

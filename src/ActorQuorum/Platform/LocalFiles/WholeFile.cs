@@ -1,0 +1,83 @@
+using System.Text;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Platform.LocalFiles;
+
+/// <summary>
+/// Writes a file that survives a power cut either whole or not at all. The bytes go to a temporary file, which gets the real name in
+/// <see cref="Commit"/>. Disposing without a commit deletes it.
+/// </summary>
+internal sealed class WholeFile : IDisposable
+{
+    private readonly string _path;
+
+    /// <param name="path">The final name.</param>
+    /// <param name="partPath">The temporary name, on the same file system. A file that an earlier attempt left there is deleted.</param>
+    /// <param name="isPrivate">Whether only the owner may access the file.</param>
+    public WholeFile(string path, string? partPath = null, bool isPrivate = true)
+    {
+        (_path, PartPath) = (path, partPath ?? $"{path}.part");
+
+        // Overwriting it would keep its old permissions.
+        File.Delete(PartPath);
+        Stream = isPrivate
+            ? PrivateFiles.Open(PartPath, FileMode.CreateNew, FileShare.Read)
+            : new(PartPath, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.Read, bufferSize: 0);
+    }
+
+    public string PartPath { get; }
+
+    /// <summary>The stream has no buffer.</summary>
+    public FileStream Stream { get; }
+
+    /// <summary>Writes a text as UTF-8, and replaces any file with that name.</summary>
+    public static void Write(string path, string text, bool isPrivate)
+    {
+        using var file = new WholeFile(path, isPrivate: isPrivate);
+        file.Stream.Write(Encoding.UTF8.GetBytes(text));
+        file.Commit(replaces: true);
+    }
+
+    /// <summary>Durably creates a directory and its missing parents.</summary>
+    public static void CreateDirectory(string directory, bool isPrivate)
+    {
+        var missing = new Stack<string>();
+        for (var path = Path.GetFullPath(directory); path is not null && !Directory.Exists(path); path = Path.GetDirectoryName(path))
+            missing.Push(path);
+        foreach (var path in missing)
+        {
+            if (isPrivate) PrivateFiles.CreateDirectory(path);
+            else Directory.CreateDirectory(path);
+            if (Path.GetDirectoryName(path) is { } parent) PlatformCalls.FlushDirectory(parent);
+        }
+    }
+
+    /// <summary>Makes a file's name durable.</summary>
+    public static void FlushName(string path) => PlatformCalls.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+
+    /// <summary>Flushes and closes the temporary file, so that it can be verified.</summary>
+    public void Close()
+    {
+        if (!Stream.CanWrite) return;
+        PlatformCalls.FlushData(Stream.SafeFileHandle, PartPath);
+        Stream.Dispose();
+    }
+
+    /// <exception cref="IOException">The file exists, and <paramref name="replaces"/> is false.</exception>
+    public void Commit(bool replaces) => CommitAs(_path, replaces);
+
+    /// <summary>Like <see cref="Commit"/>, for a name that depends on the content.</summary>
+    public void CommitAs(string path, bool replaces)
+    {
+        Close();
+        if (OperatingSystem.IsWindows()) HeldFiles.Wait(path, () => WindowsFiles.TryMove(PartPath, path, replaces), Thread.Sleep);
+        else File.Move(PartPath, path, replaces);
+        FlushName(path);
+    }
+
+    public void Dispose()
+    {
+        Stream.Dispose();
+        if (File.Exists(PartPath)) new LocalFileSystem().TryDelete(PartPath);
+    }
+}

@@ -1,0 +1,121 @@
+using System.Collections.Immutable;
+using System.Text;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Remoting.Messages;
+using Google.Protobuf;
+
+namespace ActorQuorum.Remoting.Encodings;
+
+/// <content>Raft messages. Sender, receiver and incarnation are in the header.</content>
+internal static partial class MessageEncoding
+{
+    private static IMessage ToWire(RaftMessage message)
+    {
+        var (group, term) = ((uint)message.Group, (ulong)message.Term);
+        return message switch
+        {
+            HeartbeatReply m => new Wire.HeartbeatReply
+            {
+                Group = group, Term = term, Round = (ulong)m.Round, CanVote = m.CanVote, Session = (ulong)m.Session,
+                Trouble = (uint)m.Trouble, Candidacy = m.Candidacy is { } candidacy ? ToWire(candidacy) : null,
+            },
+            RequestVote m => new Wire.RequestVote
+            {
+                Group = group, Term = term, LastLogIndex = (ulong)m.LastLogIndex, LastLogTerm = (ulong)m.LastLogTerm,
+                IsPreVote = m.IsPreVote, IsTransfer = m.IsTransfer,
+            },
+            RequestVoteReply m => new Wire.RequestVoteReply
+            {
+                Group = group, Term = term, RequestTerm = (ulong)m.RequestTerm, IsGranted = m.IsGranted, IsPreVote = m.IsPreVote,
+                IsCopy = m.IsCopy,
+            },
+            TimeoutNow => new Wire.TimeoutNow { Group = group, Term = term },
+            Introduction m => ToWire(m),
+            _ => throw Unsendable(message),
+        };
+    }
+
+    private static Wire.Candidacy ToWire(Candidacy candidacy) => new()
+    {
+        Priority = (uint)candidacy.Priority, IsFit = candidacy.IsFit, Reaches = { candidacy.Reaches.Select(member => member.Value) },
+    };
+
+    private static Wire.Introduction ToWire(Introduction introduction) => new()
+    {
+        Group = (uint)introduction.Group,
+        Term = (ulong)introduction.Term,
+        Phase = (Wire.FoundingPhase)introduction.Phase,
+        View = { introduction.View.Select(member => new Wire.Member { Id = member.Id.Value, Incarnation = member.Incarnation }) },
+        Contact = introduction.Contact is { } contact
+            ? new Wire.MemberContact { Name = contact.Name, Peer = contact.PeerAddress, Client = contact.ClientAddress }
+            : null,
+    };
+
+    private static HeartbeatReply FromWire(Wire.HeartbeatReply m, in MessageHeader header) => new(
+        Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.Round), m.CanVote)
+    {
+        Session = Number(m.Session),
+        Trouble = ToTrouble(m.Trouble),
+        Candidacy = m.Candidacy is { } candidacy ? FromWire(candidacy) : null,
+    };
+
+    private static Candidacy FromWire(Wire.Candidacy m)
+    {
+        CheckCount(m.Reaches.Count);
+        return new(ToPriority(m.Priority), m.IsFit, [.. m.Reaches.Select(id => new MemberId(id))]);
+    }
+
+    /// <summary>Accepts a priority above this release's range, because a later release may allow it.</summary>
+    public static int ToPriority(uint number) => (int)Math.Min(number, int.MaxValue);
+
+    /// <summary>Ignores a kind of trouble that only a later release knows.</summary>
+    private static MemberTrouble ToTrouble(uint number) => number <= (uint)MemberTrouble.Superseded ? (MemberTrouble)number : default;
+
+    private static RequestVote FromWire(Wire.RequestVote m, in MessageHeader header) => new(
+        Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation,
+        Number(m.LastLogIndex), Number(m.LastLogTerm), m.IsPreVote, m.IsTransfer);
+
+    private static RequestVoteReply FromWire(Wire.RequestVoteReply m, in MessageHeader header) => new(
+        Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.RequestTerm), m.IsGranted, m.IsPreVote)
+    {
+        IsCopy = m.IsCopy,
+    };
+
+    private static TimeoutNow FromWire(Wire.TimeoutNow m, in MessageHeader header) =>
+        new(Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation);
+
+    private static Introduction FromWire(Wire.Introduction m, in MessageHeader header)
+    {
+        CheckCount(m.View.Count);
+        var view = m.View.Select(member => new Voter(new MemberId(member.Id), member.Incarnation)).ToImmutableArray();
+        if (view.Any(member => member.Id.IsNone) || view.DistinctBy(member => member.Id).Count() != view.Length)
+        {
+            throw new MalformedMessageException("a list of founding members has a duplicate member, or one without an id");
+        }
+
+        return new Introduction(
+            Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, ToEnum((int)m.Phase, FoundingPhase.Proven), view)
+        {
+            Contact = m.Contact is { } contact
+                ? new MemberContact(ContactText(contact.Name), ContactText(contact.Peer), ContactText(contact.Client))
+                : null,
+        };
+    }
+
+    public static int Group(uint group) =>
+        group <= int.MaxValue ? (int)group : throw new MalformedMessageException($"the group {group} is out of range");
+
+    private static string ContactText(string text) => Encoding.UTF8.GetByteCount(text) <= MemberContact.MaxTextBytes
+        ? text
+        : throw new MalformedMessageException($"a member's name or address exceeds {MemberContact.MaxTextBytes} bytes");
+
+    private static void CheckCount(int members)
+    {
+        if (members > MemberLimit)
+        {
+            throw new MalformedMessageException($"it has {members} members, more than {MemberLimit}");
+        }
+    }
+}

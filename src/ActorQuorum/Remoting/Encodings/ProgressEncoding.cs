@@ -1,0 +1,122 @@
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
+using static ActorQuorum.Platform.WireWriter;
+using static ActorQuorum.Remoting.Encodings.MessageEncoding;
+
+namespace ActorQuorum.Remoting.Encodings;
+
+/// <summary>
+/// Encodes the two messages of peer.proto that end every round: AppendEntriesReply and Heartbeat. The bytes are the same as with the
+/// generated classes, which would double the garbage of each message.
+/// </summary>
+internal static class ProgressEncoding
+{
+    private const uint Fixed = (uint)WireType.Fixed64;
+
+    public static int GetSize(AppendEntriesReply reply) =>
+        SizeOf(reply.Group) + SizeOf(reply.Term) + SizeOf(reply.IsSuccess ? 1 : 0) + SizeOf(reply.MatchIndex) + SizeOf(reply.HintIndex)
+        + SizeOf(reply.HintTerm) + SizeOf(reply.CanVote ? 1 : 0) + SizeOf(reply.Session);
+
+    public static int GetSize(Heartbeat heartbeat) =>
+        SizeOf(heartbeat.Group) + SizeOf(heartbeat.Term) + SizeOf(heartbeat.CommitIndex) + SizeOf(heartbeat.Round)
+        + SizeOf(heartbeat.Session) + FixedSizeOf(heartbeat.Founding) + SizeOf(heartbeat.CommitTerm)
+        + FixedSizeOf(heartbeat.KnownIncarnation) + SizeOf(heartbeat.Applied?.Index ?? 0) + SizeOf(heartbeat.Applied?.Revision ?? 0)
+        + (heartbeat.Priority == Candidacy.DefaultPriority ? 0 : 1 + Varint.GetSize((uint)heartbeat.Priority));
+
+    public static void Write(ref WireWriter writer, AppendEntriesReply reply)
+    {
+        writer.Number(1, reply.Group);
+        writer.Number(2, reply.Term);
+        writer.Number(3, reply.IsSuccess ? 1L : 0);
+        writer.Number(4, reply.MatchIndex);
+        writer.Number(5, reply.HintIndex);
+        writer.Number(6, reply.HintTerm);
+        writer.Number(7, reply.CanVote ? 1L : 0);
+        writer.Number(8, reply.Session);
+    }
+
+    public static void Write(ref WireWriter writer, Heartbeat heartbeat)
+    {
+        writer.Number(1, heartbeat.Group);
+        writer.Number(2, heartbeat.Term);
+        writer.Number(3, heartbeat.CommitIndex);
+        writer.Number(4, heartbeat.Round);
+        writer.Number(5, heartbeat.Session);
+        writer.Fixed64(6, heartbeat.Founding);
+        writer.Number(7, heartbeat.CommitTerm);
+        writer.Fixed64(8, heartbeat.KnownIncarnation);
+
+        // The field is optional, so a zero is written too.
+        if (heartbeat.Priority == 0) writer.Raw([9 << 3, 0]);
+        else if (heartbeat.Priority != Candidacy.DefaultPriority) writer.Number(9, heartbeat.Priority);
+        writer.Number(10, heartbeat.Applied?.Index ?? 0);
+        writer.Number(11, heartbeat.Applied?.Revision ?? 0);
+    }
+
+    public static AppendEntriesReply ReadReply(in MessageHeader header, ReadOnlySpan<byte> body)
+    {
+        long term = 0, matchIndex = 0, hintIndex = 0, hintTerm = 0, session = 0;
+        bool isSuccess = false, canVote = false;
+        var group = 0;
+        var reader = new WireReader(body);
+        while (reader.Next())
+        {
+            switch (reader.Tag)
+            {
+                case 1 << 3: group = Group((uint)reader.Varint()); break;
+                case 2 << 3: term = Number(reader.Varint()); break;
+                case 3 << 3: isSuccess = reader.Bool(); break;
+                case 4 << 3: matchIndex = Number(reader.Varint()); break;
+                case 5 << 3: hintIndex = Number(reader.Varint()); break;
+                case 6 << 3: hintTerm = Number(reader.Varint()); break;
+                case 7 << 3: canVote = reader.Bool(); break;
+                case 8 << 3: session = Number(reader.Varint()); break;
+                default: reader.Skip(); break;
+            }
+        }
+
+        BatchEncoding.ThrowIfDamaged(reader);
+        return new(group, header.From, header.To, term, header.Incarnation, isSuccess, matchIndex, hintIndex, hintTerm, canVote)
+        {
+            Session = session,
+        };
+    }
+
+    public static Heartbeat ReadHeartbeat(in MessageHeader header, ReadOnlySpan<byte> body)
+    {
+        long term = 0, commitIndex = 0, round = 0, session = 0, commitTerm = 0, appliedIndex = 0, revision = 0;
+        ulong founding = 0, knownIncarnation = 0;
+        int group = 0, priority = Candidacy.DefaultPriority;
+        var reader = new WireReader(body);
+        while (reader.Next())
+        {
+            switch (reader.Tag)
+            {
+                case 1 << 3: group = Group((uint)reader.Varint()); break;
+                case 2 << 3: term = Number(reader.Varint()); break;
+                case 3 << 3: commitIndex = Number(reader.Varint()); break;
+                case 4 << 3: round = Number(reader.Varint()); break;
+                case 5 << 3: session = Number(reader.Varint()); break;
+                case 6 << 3 | Fixed: founding = reader.Fixed64(); break;
+                case 7 << 3: commitTerm = Number(reader.Varint()); break;
+                case 8 << 3 | Fixed: knownIncarnation = reader.Fixed64(); break;
+                case 9 << 3: priority = ToPriority((uint)reader.Varint()); break;
+                case 10 << 3: appliedIndex = Number(reader.Varint()); break;
+                case 11 << 3: revision = Number(reader.Varint()); break;
+                default: reader.Skip(); break;
+            }
+        }
+
+        BatchEncoding.ThrowIfDamaged(reader);
+        return new(group, header.From, header.To, term, header.Incarnation, commitIndex, round)
+        {
+            Session = session, Founding = founding, CommitTerm = commitTerm, KnownIncarnation = knownIncarnation, Priority = priority,
+            Applied = revision == 0 ? null : new(appliedIndex, revision),
+        };
+    }
+
+    private static int SizeOf(long number) => NumberFieldSize((ulong)number);
+
+    private static int FixedSizeOf(ulong number) => number == 0 ? 0 : 1 + sizeof(ulong);
+}

@@ -1,0 +1,38 @@
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
+using Google.Protobuf;
+
+namespace ActorQuorum.Remoting.Encodings;
+
+/// <summary>A message whose encoded size is known, so that it can be written straight into its frame.</summary>
+/// <param name="Header">The encoded header.</param>
+/// <param name="Message">The message.</param>
+/// <param name="Generated">The fields that a generated class writes, or null.</param>
+/// <param name="SizeBytes">The size with the header.</param>
+internal readonly record struct SizedMessage(ReadOnlyMemory<byte> Header, PeerMessage Message, IMessage? Generated, int SizeBytes)
+{
+    public byte[] ToArray()
+    {
+        var bytes = new byte[SizeBytes];
+        var writer = new WireWriter(bytes);
+        WriteTo(ref writer, shared: null);
+        return bytes;
+    }
+
+    public void WriteTo(ref WireWriter writer, List<SharedPayload>? shared)
+    {
+        writer.Raw(Header.Span);
+        if (Message is Consensus(AppendEntries append)) BatchEncoding.Write(ref writer, append, shared);
+        if (Message is Consensus(AppendEntriesReply reply)) ProgressEncoding.Write(ref writer, reply);
+        if (Message is Consensus(Heartbeat heartbeat)) ProgressEncoding.Write(ref writer, heartbeat);
+        if (Message is Forward single) BatchEncoding.Write(ref writer, single, shared);
+        foreach (var forward in (Message as RequestBatch)?.Forwards ?? [])
+        {
+            writer.Length(1, BatchEncoding.GetSize(forward));
+            BatchEncoding.Write(ref writer, forward, shared);
+        }
+
+        Generated?.WriteTo(writer.Reserve(Generated.CalculateSize()));
+    }
+}

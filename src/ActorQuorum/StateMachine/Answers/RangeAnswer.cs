@@ -1,0 +1,139 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.StateMachine.Answers;
+
+/// <summary>
+/// Builds the responses to range requests. A plain read of the newest revision is encoded directly from the index. For historical,
+/// sorted or filtered reads, the keys are collected first.
+/// </summary>
+internal static class RangeAnswer
+{
+    /// <summary>Additional room for a sort with a limit, so that a small limit does not sort after every few keys.</summary>
+    private const int SpareKeys = 256;
+
+    private const int MaxKeptKeys = 256;
+    private const int MaxKeptKeyBytes = 1 << 10;
+
+    /// <summary>Returns the response, or null if it would be too large.</summary>
+    /// <remarks>
+    /// A query gives up if the budget has no room for the collected keys. A command goes on, because every member must find the same size.
+    /// Only one command runs at a time.
+    /// </remarks>
+    public static EncodedAnswer? Encode(
+        IKeyReader root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
+    {
+        // Kubernetes reads each later page of a list at the revision of the first.
+        var isOldPage = revision != IKeyReader.Newest && isQuery && fields.IsInKeyOrder && !fields.Interval.IsSingle;
+        var oldCount = isOldPage ? root.TryCount(fields.Interval, revision) : null;
+        if ((revision != IKeyReader.Newest && oldCount is null) || !fields.IsInKeyOrder)
+        {
+            return CollectAndEncode(root, fields, revision, sizeLimitBytes, memory, isQuery);
+        }
+
+        if (fields.Interval.IsSingle && !fields.CountOnly)
+        {
+            var isFound = root.TryFind(fields.Interval.Start.Span, out var found);
+            return isFound ? KeyValueAnswer.Range(found, fields.KeysOnly, memory) : default(EncodedAnswer);
+        }
+
+        // The scan of a short range also counts it.
+        if (revision == IKeyReader.Newest && !fields.CountOnly && fields.Limit is <= 0 or >= FewKeys.Length)
+        {
+            var few = default(FewKeys);
+            if (root.TryListFirst(fields.Interval, few) is { } found && found < FewKeys.Length)
+                return KeyValueAnswer.Range(few[..found], fields.KeysOnly, hasMore: false, found, sizeLimitBytes, memory);
+        }
+
+        var count = oldCount ?? root.Count(fields.Interval);
+        var selected = fields.CountOnly ? 0 : fields.Limit > 0 ? (int)Math.Min(fields.Limit, count) : count;
+        return KeyValueAnswer.Range(root, fields, revision, selected, count, sizeLimitBytes, memory);
+    }
+
+    private static EncodedAnswer? CollectAndEncode(
+        IKeyReader root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery)
+    {
+        var (count, matches, sizeBytes, loadedBytes) = (0, 0, 0L, 0L);
+
+        // A short range is kept, because scanning the index files twice would cost more.
+        var isShort = revision == IKeyReader.Newest && root.Count(fields.Interval) <= MaxKeptKeys;
+        List<KeyVersion>? kept = isShort ? [] : null;
+        foreach (var slot in root.Scan(fields.Interval, revision))
+        {
+            count++;
+            if (slot.Key.Length > MaxKeptKeyBytes) kept = null;
+            kept?.Add(slot.Newest);
+            if (fields.CountOnly || IsOutOfBounds(slot.Newest, fields)) continue;
+            matches++;
+            loadedBytes += root.MeasureLoaded(slot.Newest);
+            sizeBytes += KeyValueAnswer.GetSize(slot, fields.KeysOnly);
+        }
+
+        // The size of a complete response does not depend on its order, so one that will not be built needs no sorting.
+        var hasMore = fields.Limit > 0 && matches > fields.Limit;
+        if (!hasMore)
+        {
+            sizeBytes += WireWriter.NumberFieldSize((ulong)count);
+            if (sizeBytes > sizeLimitBytes) return null;
+            if (memory is null || !memory.TryTakeAnswer(sizeBytes)) return new EncodedAnswer(sizeBytes, default);
+            memory.ReturnAnswer(sizeBytes);
+        }
+
+        // As in etcd, the limit is applied before sorting if the request has neither a sort order nor revision bounds.
+        var isSorted = fields.SortTarget != SortTarget.Key || fields.SortOrder == SortOrder.Descending;
+        var isLimitedFirst = !isSorted || (fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds);
+        var capacity = hasMore ? (int)Math.Min(matches, isLimitedFirst ? fields.Limit + 1 : (2 * fields.Limit) + SpareKeys) : matches;
+        var workBytes = capacity * (VersionSort.GetBytesPerKey(fields.SortTarget) + (loadedBytes / Math.Max(1, matches)));
+        var budget = isQuery || (loadedBytes > 0 && !hasMore && sizeBytes > MemoryBudget.SmallBytes) ? memory : null;
+        if (budget?.TryTakeAnswer(workBytes) == false) return new EncodedAnswer(isQuery ? workBytes : sizeBytes, default);
+        try
+        {
+            using var scan = kept is null ? root.Scan(fields.Interval, revision) : new(kept);
+            var found = Collect(scan, fields, new KeyVersion[capacity], isLimitedFirst);
+            if (isSorted) VersionSort.Sort(found, fields.SortTarget, fields.SortOrder == SortOrder.Descending);
+            if (hasMore && found.Length > fields.Limit) found = found[..(int)fields.Limit];
+            return KeyValueAnswer.Range(found, fields.KeysOnly, hasMore, count, sizeLimitBytes, memory);
+        }
+        finally
+        {
+            budget?.ReturnAnswer(workBytes);
+        }
+    }
+
+    /// <summary>Collects the keys that can be in the response. Whenever the buffer is full, it drops those beyond the limit.</summary>
+    private static Span<KeyVersion> Collect(LiveKeys scan, in RangeFields fields, KeyVersion[] found, bool isLimitedFirst)
+    {
+        var filled = 0;
+        while (found.Length > 0 && scan.MoveNext())
+        {
+            if (IsOutOfBounds(scan.Current.Newest, fields)) continue;
+            if (filled == found.Length)
+            {
+                if (isLimitedFirst || fields.Limit <= 0 || fields.Limit >= filled) break;
+                VersionSort.Sort(found, fields.SortTarget, fields.SortOrder == SortOrder.Descending);
+                filled = (int)fields.Limit;
+            }
+
+            found[filled++] = scan.Current.Newest;
+        }
+
+        return found.AsSpan(0, filled);
+    }
+
+    private static bool IsOutOfBounds(KeyVersion version, in RangeFields fields) =>
+        (fields.MaxModRevision != 0 && version.ModRevision > fields.MaxModRevision)
+        || (fields.MinModRevision != 0 && version.ModRevision < fields.MinModRevision)
+        || (fields.MaxCreateRevision != 0 && version.CreateRevision > fields.MaxCreateRevision)
+        || (fields.MinCreateRevision != 0 && version.CreateRevision < fields.MinCreateRevision);
+
+    [InlineArray(Length)]
+    private struct FewKeys
+    {
+        public const int Length = 24;
+
+        private KeyVersion _first;
+    }
+}

@@ -1,0 +1,112 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.StateMachine.Captures;
+
+/// <summary>Writes the sealed trees of an index to index files, and then the list of all its files. Its own tree is empty.</summary>
+/// <remarks>
+/// Later states can only refer to the value files in that list, and to those that were not complete at the capture. So the others are
+/// garbage once the snapshot is in place.
+/// </remarks>
+internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long agreedIndex, ValueStore? store, IndexChanges changes)
+    : IStateCapture
+{
+    private readonly List<IDisposable?> _pins = [index.Older.Pin()];
+    private readonly long _holdCount = store?.Files.HoldCount ?? 0;
+    private readonly List<ValueFile> _complete = [.. store?.Files.All.Where(file => file.State == ValueFileState.Sealed) ?? []];
+    private RunSet _runs = index.Older;
+    private MergeStep? _step;
+    private bool? _rewritesAll;
+
+    public bool AllowsReferences => true;
+
+    public long IndexBytes { get; private set; }
+
+    public bool WriteNext(ISnapshotSink sink, long budgetBytes)
+    {
+        _rewritesAll ??= MustRewriteAll();
+        if ((_step ??= BeginStep()) is { } step)
+        {
+            Advance(step, budgetBytes);
+            return true;
+        }
+
+        CreateList(_runs).WriteTo((ReferenceWriter)sink);
+        return false;
+    }
+
+    public void OnPlaced(SnapshotReferences references)
+    {
+        // A received snapshot may have taken over some of the files.
+        if (store?.Files.HoldCount != _holdCount) return;
+
+        // If a merge has ended in the meantime, the state keeps its old files, and they can refer to more value files.
+        if (_rewritesAll == true) return;
+
+        foreach (var file in _complete.Where(file => !references.Files.Contains(file.Number))) file.State = ValueFileState.Retired;
+    }
+
+    public void Dispose()
+    {
+        _step?.Dispose();
+        foreach (var pin in _pins) pin?.Dispose();
+    }
+
+    /// <summary>Whether the trees and the list do not fit on the disk, and a rewrite of the remaining keys is smaller.</summary>
+    private bool MustRewriteAll()
+    {
+        if (store is null || _runs.Damaged is not null) return false;
+        var neededBytes = index.UnwrittenBytes + MeasureListSoFar();
+        var lacksRoom = neededBytes > store.Files.GetFreeBytes() - store.Options.ReserveBytes;
+        return lacksRoom && KeySizes.ToWrittenBytes(index.Sizes.TotalBytes, index.Live) < neededBytes;
+    }
+
+    /// <summary>Returns null if all layers can be listed.</summary>
+    private MergeStep? BeginStep()
+    {
+        // A rewrite may use as much of the reserve as the list that it replaces.
+        if (_rewritesAll == true && _runs == index.Older)
+        {
+            var keptBytes = store!.Options.ListReserveBytes - store.Options.IndexReserveBytes;
+            return new(store, _runs, new(0, _runs.All.Length), index.Horizon) { KeptFreeBytes = keptBytes };
+        }
+
+        var oldest = _runs.All.LastOrDefault(IsUnlisted);
+        if (oldest is null) return null;
+
+        // Keep room for the list, because the new files are useless without it.
+        var listBytes = Math.Max(0, MeasureListSoFar() + store!.Options.ListReserveBytes - store.Options.IndexReserveBytes);
+        return new(store, _runs, new(_runs.All.IndexOf(oldest), Count: 1), index.Horizon) { KeptFreeBytes = listBytes };
+    }
+
+    private void Advance(MergeStep step, long budgetBytes)
+    {
+        IndexBytes += step.Advance(Math.Min(budgetBytes, store!.Options.StepBytes));
+        if (step.Outputs is not { } outputs) return;
+        _pins.Add(new RunSet(outputs).Pin());
+        _runs = _runs.Replace(step.Inputs, outputs);
+        changes.Add(step);
+        _step = null;
+    }
+
+    private bool IsUnlisted(ILayer layer) => layer is MemoryRun || (layer is Removal && head.Level < FeatureLevel.BoundedSteps);
+
+    private FileList CreateList(RunSet runs)
+    {
+        var keysByLease = index.Leases.All.Where(lease => lease.KeyCount > 0).ToDictionary(lease => lease.Id, lease => lease.KeyCount);
+        return new(head with { HasFileList = true }, runs, index.Sizes, index.MeasuredAt, keysByLease) { AgreedIndex = agreedIndex };
+    }
+
+    private long MeasureListSoFar()
+    {
+        var runs = new RunSet(_runs.All.RemoveAll(IsUnlisted));
+        if (runs.Files.IsEmpty) return 0;
+        var writer = new ReferenceWriter(new CountingSink());
+        CreateList(runs).WriteTo(writer);
+        return writer.WrittenBytes;
+    }
+}

@@ -1,0 +1,100 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.StateMachine.Captures;
+
+/// <summary>Turns the versions of a backup or a transfer into one run, within little memory. They arrive by key, newest first.</summary>
+/// <param name="store">Gets the files.</param>
+/// <param name="values">Gets the large values.</param>
+/// <param name="head">The head of the state.</param>
+/// <param name="earlier">The snapshot that the versions continue, or null if they are complete.</param>
+/// <param name="current">The node's state. Values that it has too are not written again.</param>
+#pragma warning disable CA1001 // Release disposes the writer, once the published state has its files.
+internal sealed class IndexImport(ValueStore store, ValueCopier values, StateHead head, FileList? earlier, KeyIndexRoot? current = null)
+#pragma warning restore CA1001
+{
+    private readonly RunWriter _writer = new(store, head.Horizon, earlier?.Runs ?? RunSet.Empty);
+    private readonly Dictionary<long, int> _keysByLease = new(earlier?.KeysByLease ?? []);
+    private readonly KeySizes _empty = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
+    private StoredBytes _latest = new(earlier?.Sizes.LatestBytes ?? 0, earlier?.Sizes.LatestDiskBytes ?? 0);
+    private byte[]? _key;
+
+    /// <summary>The current key's live version in the earlier snapshot.</summary>
+    private KeyVersion? _below;
+
+    /// <summary>Called with the largest size of an index file, before one is begun and before it is completed.</summary>
+    public Action<long>? MakeRoom { get; init; }
+
+    /// <summary>Whether the import has all that a transfer since this revision leaves out.</summary>
+    public bool HasUpTo(long revision) => revision <= (earlier?.Head.Revision ?? 0);
+
+    public void Add(KeyVersion version)
+    {
+        if (HasUpTo(version.ModRevision)) return;
+        if (_key is null) MakeRoom?.Invoke(_writer.FileBytes);
+        if (!version.HasKey(_key)) BeginKey(version);
+        if (_below is not null) version.Cover(_below);
+        if (_empty.BelongsOnDisk(version)) version.MoveTo(store, Place(version).Location);
+        if (_writer.MustEndBefore(version))
+        {
+            MakeRoom?.Invoke(_writer.FileBytes);
+            _writer.EndFileAtOnce(version);
+            MakeRoom?.Invoke(_writer.FileBytes);
+        }
+
+        _writer.Add(version);
+    }
+
+    /// <summary>Makes all files durable.</summary>
+    public FileList Complete()
+    {
+        MakeRoom?.Invoke(_writer.FileBytes);
+        _writer.EndFileAtOnce(next: null);
+        if (earlier is null) _writer.RequireFile();
+        _writer.EndFileAtOnce(next: null);
+        values.Complete();
+        var runs = earlier?.Runs ?? RunSet.Empty;
+        if (_writer.Files.Count > 0) runs = runs.WithNewest(new FileRun(_writer.Files));
+        var latest = _empty with { LatestBytes = _latest.Keys, LatestDiskBytes = _latest.Values };
+        return new(head, runs, latest.WithHistory(runs.MeasureHistory(head.Compacted)), head.Compacted, _keysByLease);
+    }
+
+    /// <inheritdoc cref="RunWriter.Dispose"/>
+    public void Release() => _writer.Dispose();
+
+    private void BeginKey(KeyVersion newest)
+    {
+        _key = newest.Key;
+        _below = earlier?.Runs.FindLive(newest.Key);
+        if (_below is not null) Count(_below, sign: -1);
+        if (newest.IsLive) Count(newest, sign: 1);
+    }
+
+    private ValueReference Place(KeyVersion version) =>
+        FindKnown(version) is { } known && values.TryShare(known, version.Value.Span) ? known : values.Add(version.Value.Span);
+
+    private ValueReference? FindKnown(KeyVersion version)
+    {
+        if (current is not { } index || version.ModRevision > index.Revision) return null;
+        try
+        {
+            return index.TryFind(version.Key, version.ModRevision, out var found) ? found.Newest.Reference : null;
+        }
+        catch (ValueUnavailableException)
+        {
+            return null;
+        }
+    }
+
+    private void Count(KeyVersion live, int sign)
+    {
+        var size = _empty.Measure(live, withKey: true);
+        _latest = sign > 0 ? _latest + size : _latest - size;
+        if (live.Lease == 0) return;
+        var count = _keysByLease.GetValueOrDefault(live.Lease) + sign;
+        if (count == 0) _keysByLease.Remove(live.Lease);
+        else _keysByLease[live.Lease] = count;
+    }
+}

@@ -1,0 +1,136 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Views;
+
+namespace ActorQuorum.StateMachine.Captures;
+
+/// <summary>Writes the readable state of the store to a snapshot (docs/internals/formats.md, "The key-value store's state").</summary>
+/// <param name="view">The state to write. The store frees no versions until this object is disposed.</param>
+/// <param name="writes">The steps that write the write sessions and idempotency keys, or null if there have never been any.</param>
+/// <param name="beginKeys">Returns what writes the head and the keys, or the list of their files.</param>
+/// <param name="onDisposed">Called once on any thread, when this object is disposed.</param>
+internal sealed class KeyValueCapture(
+    KeyValueView view, IEnumerable<Action<ISnapshotSink>>? writes, Func<StateHead, IStateCapture> beginKeys, Action onDisposed)
+    : IStateCapture
+{
+    private readonly IStateCapture _keys = beginKeys(
+        new(ChooseFormat(view, writes is not null), view.Level, view.Revision, view.Compacted, view.Keys.Live)
+        {
+            Gaps = view.Gaps, Journals = view.Index.Journals,
+        });
+
+    private readonly IEnumerator<Lease> _leases = view.Keys.Leases.All.GetEnumerator();
+    private Action? _onDisposed = onDisposed;
+    private IEnumerator<Action<ISnapshotSink>>? _writes;
+    private bool _areKeysWritten;
+
+    public bool AllowsReferences => _keys.AllowsReferences || (view.Level >= FeatureLevel.ValueFiles && view.Keys.Sizes.DiskBytes > 0);
+
+    public long IndexBytes => _keys.IndexBytes;
+
+    public bool WriteNext(ISnapshotSink sink, long budgetBytes)
+    {
+        var end = sink.WrittenBytes + budgetBytes;
+        _areKeysWritten = _areKeysWritten || !_keys.WriteNext(sink, budgetBytes);
+        while (_areKeysWritten && sink.WrittenBytes < end)
+        {
+            if (_leases.MoveNext())
+            {
+                sink.WriteId(_leases.Current.Id);
+                sink.WriteNumber(_leases.Current.TtlSeconds);
+                if (view.Level >= FeatureLevel.LeaseTimes) sink.WriteNumber(_leases.Current.RemainingMilliseconds);
+            }
+            else if (_writes is null)
+            {
+                sink.WriteId(0);
+                view.Auth.WriteTo(sink);
+                view.Alarms.WriteTo(sink);
+                if (HasBcrypt(view)) sink.WriteNumber(writes is null ? 0 : 1);
+                if ((_writes = writes?.GetEnumerator()) is null) return false;
+            }
+            else
+            {
+                if (!_writes.MoveNext()) return false;
+                _writes.Current(sink);
+            }
+        }
+
+        return true;
+    }
+
+    public void OnPlaced(SnapshotReferences references) => _keys.OnPlaced(references);
+
+    public void Dispose()
+    {
+        Interlocked.Exchange(ref _onDisposed, null)?.Invoke();
+        _keys.Dispose();
+        _leases.Dispose();
+        _writes?.Dispose();
+    }
+
+    private static bool HasBcrypt(KeyValueView view) => view.Level >= FeatureLevel.WriteSessions && view.Auth.HasBcryptHashes;
+
+    private static byte ChooseFormat(KeyValueView view, bool hasWrites) =>
+        HasBcrypt(view) ? StateHead.FormatWithBcrypt
+        : hasWrites ? StateHead.FormatWithWrites
+        : view.Level >= FeatureLevel.LeaseTimes ? StateHead.FormatWithLeaseTimes
+        : !view.Gaps.All.IsEmpty ? StateHead.FormatWithGaps
+        : view.Level > FeatureLevel.Initial ? StateHead.FormatWithLevel
+        : StateHead.FormatWithoutLevel;
+}
+
+/// <summary>Writes the head of a state, and each key with its versions, newest first. Compacted versions are omitted.</summary>
+internal sealed class KeyCapture(StateHead head, IEnumerable<KeyVersion> versions) : IStateCapture
+{
+    /// <summary>The cost of an omitted version, for the budget of a step.</summary>
+    private const int OmittedBytes = 16;
+
+    private readonly IEnumerator<KeyVersion> _versions = versions.GetEnumerator();
+    private readonly ReadableVersions _readable = new(head.Horizon);
+    private bool _hasHead;
+    private bool _hasKey;
+
+    public bool AllowsReferences => false;
+
+    public bool WriteNext(ISnapshotSink sink, long budgetBytes)
+    {
+        var end = sink.WrittenBytes + budgetBytes;
+        if (!_hasHead) head.WriteTo(sink);
+        for (_hasHead = true; sink.WrittenBytes < end;)
+        {
+            if (!_versions.MoveNext())
+            {
+                if (_hasKey) sink.WriteNumber(0);
+                sink.WriteNumber(0);
+                return false;
+            }
+
+            if (_versions.Current.ModRevision > (head.Since ?? 0) && _readable.Accept(_versions.Current)) Write(sink, _versions.Current);
+            else end -= OmittedBytes;
+        }
+
+        return true;
+    }
+
+    public void Dispose() => _versions.Dispose();
+
+    private void Write(ISnapshotSink sink, KeyVersion version)
+    {
+        if (_readable.IsNewKey)
+        {
+            if (_hasKey) sink.WriteNumber(0);
+            sink.WriteNumber(version.Key.Length + 1L);
+            sink.Write(version.Key);
+            _hasKey = true;
+        }
+
+        sink.WriteNumber(version.ModRevision);
+        sink.WriteNumber(version.CreateRevision);
+        sink.WriteNumber(version.Version);
+        sink.WriteId(version.Lease);
+        sink.WriteNumber(version.ValueLength);
+        sink.WriteValue(version);
+    }
+}

@@ -1,0 +1,100 @@
+using System.Buffers;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+
+namespace ActorQuorum.StateMachine.Captures;
+
+/// <summary>
+/// Rewrites a snapshot that contains its values as one that refers to value files, in one pass and without building an index. Values that
+/// the node already has are not written again. It follows the layout of <see cref="KeyValueCapture"/> as far as the last key, and leaves
+/// all checks of the content to <see cref="KeyValueRestore"/>.
+/// </summary>
+/// <param name="source">The snapshot, which has been read up to its keys.</param>
+/// <param name="head">The head of its state.</param>
+/// <param name="current">The node's state.</param>
+/// <param name="values">Receives the large values. Null if the node has no value files.</param>
+/// <param name="inlineBytes">The size of the largest value that stays in memory.</param>
+internal sealed class SnapshotImport(SnapshotReader source, StateHead head, KeyIndexRoot current, ValueCopier? values, int inlineBytes)
+{
+    /// <summary>The memory for a version that a restore shares: its places in the tree, the history and the sort.</summary>
+    private const int SharedVersionBytes = 56;
+
+    /// <summary>The additional memory for a new version, together with the header of its key.</summary>
+    private const int NewVersionBytes = 122;
+
+    private readonly ArrayBufferWriter<byte> _value = new();
+
+    /// <summary>Whether the result refers to value files.</summary>
+    public bool HasReferences => values is not null && head.Level >= FeatureLevel.ValueFiles;
+
+    /// <summary>The approximate memory that the new state needs while the current one still exists.</summary>
+    public long RestoreBytes { get; private set; }
+
+    /// <summary>Copies the state, and verifies the source to its end. Returns null if the result contains all values.</summary>
+    /// <param name="target">The new snapshot.</param>
+    /// <param name="stepped">Called after each version or block.</param>
+    public SnapshotReferences? CopyTo(ISnapshotSink target, Action stepped)
+    {
+        var references = HasReferences ? new ReferenceWriter(target) : null;
+        var sink = references ?? target;
+        (head with { Since = null }).WriteTo(sink);
+        while (references is not null && CopyNumber(sink) is > 0 and var lengthPlusOne)
+        {
+            var key = source.ReadBytes(lengthPlusOne - 1, "a key");
+            sink.Write(key);
+            var known = !current.HasFiles && current.TryFind(key, out var found) ? found.Newest : null;
+            RestoreBytes += known is null ? key.Length : 0;
+            for (var isNewest = true; CopyNumber(sink) is > 0 and var revision; isNewest = false)
+            {
+                known = known?.At(revision);
+                var same = known?.ModRevision == revision ? known : null;
+                var inlineBytes = CopyVersion(references, same);
+                RestoreBytes += SharedVersionBytes + (isNewest && same is { Older: null } ? 0 : NewVersionBytes + inlineBytes);
+                stepped();
+            }
+        }
+
+        for (var rest = source.ReadSome(); !rest.IsEmpty; rest = source.ReadSome())
+        {
+            sink.Write(rest);
+            stepped();
+        }
+
+        source.Finish();
+        references?.Complete();
+        values?.Complete();
+        return references?.References;
+    }
+
+    /// <summary>Returns the length of a value that stays in memory, or zero.</summary>
+    private long CopyVersion(ReferenceWriter sink, KeyVersion? known)
+    {
+        // The create revision, the version and the lease.
+        CopyNumber(sink);
+        CopyNumber(sink);
+        sink.WriteId(source.ReadId());
+        var length = CopyNumber(sink);
+        if (length > Math.Min(source.MaxRemainingBytes, Array.MaxLength))
+            throw source.Damaged($"a value has a length of {length} bytes, but at most {source.MaxRemainingBytes} bytes follow");
+        var value = _value.GetSpan((int)length)[..(int)length];
+        source.Read(value);
+        if (length <= inlineBytes)
+        {
+            sink.Write(value);
+            return length;
+        }
+
+        sink.WriteReference(known?.Reference is { } stored && values!.TryShare(stored, value) ? stored : values!.Add(value));
+        return 0;
+    }
+
+    private long CopyNumber(ISnapshotSink sink)
+    {
+        var number = source.ReadNumber();
+        sink.WriteNumber(number);
+        return number;
+    }
+}

@@ -1,0 +1,123 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+
+namespace ActorQuorum.StateMachine.Views;
+
+/// <summary>
+/// Hashes the readable content of a store: the revision, the compacted revision, the gaps, the keys with their readable versions, and
+/// the leases, users, roles, alarms, past writes and feature level. Compacted versions are ignored even if they are still in memory. The
+/// digest of a view is valid only if it is computed before the next compaction.
+/// </summary>
+internal static class ContentDigest
+{
+    /// <summary>
+    /// Increment this version when the hash or the effect of a command changes. Digests with different versions are not compared.
+    /// </summary>
+    public const uint Format = 3;
+
+    /// <summary>Returns a digest of everything in <paramref name="view"/>, in hexadecimal.</summary>
+    public static string Compute(KeyValueView view)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        Add(hash, view.Level);
+        Add(hash, view.Revision);
+        Add(hash, view.Compacted);
+        if (view.Horizon.Journals > 0) Add(hash, view.Horizon.Journals);
+        foreach (var gap in view.Gaps.All)
+        {
+            Add(hash, gap.Before);
+            Add(hash, gap.After);
+        }
+
+        new KeyHasher(hash, view.Horizon).AddAll(view.Keys.Versions());
+
+        foreach (var lease in view.Keys.Leases.All)
+        {
+            Add(hash, lease.Id);
+            Add(hash, lease.TtlSeconds);
+            Add(hash, lease.KeyCount);
+            if (lease.RemainingMilliseconds > 0) Add(hash, lease.RemainingMilliseconds);
+        }
+
+        hash.AppendData(view.Auth.Encode());
+        hash.AppendData(view.Alarms.Encode());
+        if (view.Writes != default)
+        {
+            Add(hash, (long)view.Writes.Checksum);
+            Add(hash, (long)view.Writes.Seal);
+            Add(hash, view.Writes.SealIndex);
+        }
+
+        return Convert.ToHexStringLower(hash.GetHashAndReset());
+    }
+
+    /// <summary>
+    /// Hashes the keys and their readable versions up to a revision. Members with the same compacted revision get the same hash.
+    /// </summary>
+    /// <remarks><paramref name="onHashed"/> gets the size of each key and version, and can block to slow the work down.</remarks>
+    public static uint Compute(IKeyReader index, long revision, Horizon compacted, Action<long>? onHashed = null)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        new KeyHasher(hash, compacted, revision).AddAll(index.Versions(), onHashed);
+
+        return BinaryPrimitives.ReadUInt32LittleEndian(hash.GetHashAndReset());
+    }
+
+    public static void Add(IncrementalHash hash, params ReadOnlySpan<long> numbers)
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(long) * numbers.Length];
+        for (var i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(bytes[(sizeof(long) * i)..], numbers[i]);
+        hash.AppendData(bytes);
+    }
+}
+
+/// <summary>Hashes keys and their readable versions up to a revision.</summary>
+internal sealed class KeyHasher(IncrementalHash hash, Horizon compacted, long revision = long.MaxValue)
+{
+    private const int MinBytes = 100;
+
+    private readonly ReadableVersions _readable = new(compacted, revision);
+    private bool _hasKey;
+
+    /// <summary>Whether it hashes the checksum of each value, and so does not read the value files.</summary>
+    public bool UsesChecksums { get; init; }
+
+    public void AddAll(IEnumerable<KeyVersion> versions, Action<long>? onHashed = null)
+    {
+        foreach (var version in versions)
+        {
+            var bytes = Add(version);
+            onHashed?.Invoke(bytes);
+        }
+
+        EndKey();
+    }
+
+    /// <summary>Adds the next version of the index, and returns the approximate number of bytes hashed.</summary>
+    public long Add(KeyVersion version)
+    {
+        if (!_readable.Accept(version)) return MinBytes;
+        if (_readable.IsNewKey)
+        {
+            EndKey();
+            ContentDigest.Add(hash, version.Key.Length);
+            hash.AppendData(version.Key);
+            _hasKey = true;
+        }
+
+        ContentDigest.Add(hash, version.ModRevision, version.CreateRevision, version.Version, version.Lease, version.ValueLength);
+        if (UsesChecksums) ContentDigest.Add(hash, version.Crc);
+        else hash.AppendData(version.Read(keeps: false).Span);
+        return MinBytes + (_readable.IsNewKey ? MinBytes + version.Key.Length : 0)
+            + (UsesChecksums && version.Reference is not null ? 0 : version.ValueLength);
+    }
+
+    /// <summary>Zero marks the end of a key's versions, because no version has that revision.</summary>
+    public void EndKey()
+    {
+        if (_hasKey) ContentDigest.Add(hash, 0);
+        _hasKey = false;
+    }
+}

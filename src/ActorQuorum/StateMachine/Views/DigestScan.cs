@@ -1,0 +1,56 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Views;
+
+/// <summary>
+/// Incrementally hashes the users, the roles, the seal of the past writes, and the keys with their readable versions up to
+/// <paramref name="revision"/>. Members with the same compacted revision, auth version and seal index get the same hash, even if
+/// <paramref name="view"/> is at a later revision. The steps can run on any thread.
+/// </summary>
+internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
+{
+    private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+    private readonly IEnumerator<KeyVersion> _keys = view.Keys.Versions().GetEnumerator();
+    private readonly IDisposable? _pin = view.Index.Older.Pin();
+    private bool _hasFailed;
+
+    public long HashedBytes { get; private set; }
+
+    private KeyHasher Hasher => field ??= new(_hash, view.Horizon, revision) { UsesChecksums = true };
+
+    /// <summary>Hashes the next batch of keys. Returns false when all keys have been hashed.</summary>
+    public bool Advance(long budgetBytes)
+    {
+        try
+        {
+            for (var end = HashedBytes + budgetBytes; HashedBytes < end; HashedBytes += Hasher.Add(_keys.Current))
+                if (!_keys.MoveNext())
+                    return false;
+        }
+        catch (ValueUnavailableException)
+        {
+            _hasFailed = true;
+        }
+
+        return !_hasFailed;
+    }
+
+    /// <summary>Returns the hash, or null if a compaction dropped versions in the meantime, or an index file could not be read.</summary>
+    public ulong? Finish()
+    {
+        Hasher.EndKey();
+        _hash.AppendData(view.Auth.Encode());
+        var hash = BinaryPrimitives.ReadUInt64LittleEndian(_hash.GetHashAndReset()) ^ view.Writes.Seal;
+        return _hasFailed || view.MayLackVersions ? null : hash;
+    }
+
+    public void Dispose()
+    {
+        _hash.Dispose();
+        _keys.Dispose();
+        _pin?.Dispose();
+    }
+}

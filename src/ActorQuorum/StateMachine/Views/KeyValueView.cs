@@ -1,0 +1,240 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
+using ActorQuorum.StateMachine.Answers;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Transactions;
+using ActorQuorum.StateMachine.Writes;
+using Google.Protobuf;
+
+namespace ActorQuorum.StateMachine.Views;
+
+/// <summary>
+/// An immutable view of the store at one revision, based on a frozen root. Only <paramref name="compacted"/> is shared with the store,
+/// so a historical read fails once the store has compacted the requested revision.
+/// </summary>
+internal sealed class KeyValueView(
+    KeyIndexRoot index, long revision, CompactedRevision compacted, long answerLimitBytes, MemoryBudget memory)
+{
+    private const int MaxUncountedCursorBytes = 1 << 20;
+
+    /// <summary>An operation of a transaction has about this size or more.</summary>
+    private const int OperationBytes = 16;
+
+    public Horizon Horizon { get; } = compacted.Horizon;
+
+    public long Compacted => Horizon.All;
+
+    /// <summary>Whether the store has been compacted since the view was created.</summary>
+    public bool WasCompactedSince => compacted.Horizon != Horizon;
+
+    /// <summary>Whether such a compaction may have taken old versions from this view.</summary>
+    public bool MayLackVersions => WasCompactedSince && Index.LosesCompactedVersions;
+
+    public IKeyReader Keys { get; } = index;
+
+    /// <summary>The same keys with their files, for snapshots and for the upkeep of the index.</summary>
+    public KeyIndexRoot Index => (KeyIndexRoot)Keys;
+
+    public long Revision { get; } = revision;
+
+    /// <summary>The users and roles when the view was created. Queries are authorized against them.</summary>
+    public AuthState Auth { get; init; } = AuthState.Initial;
+
+    public AlarmSet Alarms { get; init; } = AlarmSet.None;
+
+    /// <summary>The cluster's feature level when the view was created.</summary>
+    public int Level { get; init; } = FeatureLevel.Initial;
+
+    public WriteSummary Writes { get; init; }
+
+    public long QuotaBytes { get; init; } = long.MaxValue;
+
+    /// <summary>The skipped revisions above <see cref="Compacted"/>. They are refused like compacted revisions.</summary>
+    public RevisionGaps Gaps { get; init; } = RevisionGaps.None;
+
+    /// <param name="query">The encoded query.</param>
+    /// <param name="onHashed">For a hash of the keys: gets the size of each piece, and can block or throw.</param>
+    public CommandResult Query(ReadOnlyMemory<byte> query, Action<long>? onHashed = null)
+    {
+        using var files = DiskReads.AreForbidden ? null : Index.Older.Pin();
+
+        // A scan holds a block of each run, and the blocks of very long keys are large.
+        var cursorBytes = Math.Min(Index.Older.CursorBytes, memory.MaxBytes / 2);
+        if (cursorBytes <= MaxUncountedCursorBytes || !Scans(query)) return Execute(query, onHashed);
+        if (!memory.TryTake(cursorBytes)) return Refusal.NoMemoryFor(cursorBytes, memory.MaxBytes).At(Revision);
+        try
+        {
+            return Execute(query, onHashed);
+        }
+        finally
+        {
+            memory.Return(cursorBytes);
+        }
+    }
+
+    private static bool Scans(ReadOnlyMemory<byte> query) => Command.TryDecode(query, out var kind, out var request, out _) && kind switch
+    {
+        CommandKind.Range => RangeFields.Read(request, out var range) is null && !range.Interval.IsSingle && !range.CountOnly,
+        CommandKind.Txn or CommandKind.HashKV or CommandKind.LeaseKeys => true,
+        _ => false,
+    };
+
+    private CommandResult Execute(ReadOnlyMemory<byte> query, Action<long>? onHashed)
+    {
+        if (!Command.TryDecode(query, out var kind, out var request, out var caller))
+        {
+            return Refusal.UnknownCommand.At(Revision);
+        }
+
+        ReadMeter.Spend(request.Length / OperationBytes);
+        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, request, Keys) is { } refusal)
+        {
+            return refusal.At(Revision);
+        }
+
+        if (!Alarms.IsEmpty && Alarms.Restrict(kind, request) is { } restriction)
+        {
+            return restriction.At(Revision);
+        }
+
+        return kind switch
+        {
+            CommandKind.Range => Range(request),
+            CommandKind.Txn => Txn(request),
+            CommandKind.LeaseKeys => GetLeaseKeys(request),
+            CommandKind.Leases => ToResult(LeaseAnswers.EncodeIds(Keys.Leases, memory)),
+            CommandKind.LeaseAccess => Answer(default),
+            CommandKind.Alarm => ListAlarms(request),
+            CommandKind.HashKV => Hash(request, onHashed),
+            _ => Refusal.UnknownCommand.At(Revision),
+        };
+    }
+
+    /// <summary>Whether a command would noticeably delay the commands after it.</summary>
+    public bool IsExpensiveWrite(ReadOnlyMemory<byte> command) =>
+        Command.TryDecode(command, out var kind, out var request) && kind == CommandKind.Txn
+        && TxnFields.Parse(request, out var txn) is null && RequestCost.IsExpensiveWrite(txn, Keys);
+
+    /// <summary>Returns an error if a transaction would take too long or is not permitted. This check is itself expensive.</summary>
+    public CommandResult? RefuseIfExcessive(ReadOnlyMemory<byte> request)
+    {
+        if (!Command.TryDecode(request, out var kind, out var message, out var caller) || kind != CommandKind.Txn) return null;
+
+        using var files = Index.Older.Pin();
+        ReadMeter.Spend(message.Length / OperationBytes);
+
+        // Check the permissions first, because the estimate reveals how many keys a range has.
+        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Keys) is { } refusal) return refusal.At(Revision);
+        var isExcessive = TxnFields.Parse(message, out var txn) is null && RequestCost.IsExcessive(txn, Keys, Revision, QuotaBytes);
+        return isExcessive ? Refusal.TooMuchWork.At(Revision) : null;
+    }
+
+    private CommandResult Range(ReadOnlyMemory<byte> request)
+    {
+        if (RangeFields.Read(request, out var fields) is { } refusal)
+        {
+            return refusal.At(Revision);
+        }
+
+        if (ShareGuard.CheckRead(Keys, fields) is { } misrouted) return misrouted.At(Revision);
+        if (fields.Revision > Revision)
+        {
+            return Refusal.FutureRevision.At(Revision);
+        }
+
+        var readRevision = fields.Revision <= 0 || fields.Revision == Revision ? IKeyReader.Newest : fields.Revision;
+        if (readRevision < compacted.Horizon.For(fields.Interval) || Gaps.Contains(readRevision))
+        {
+            return Refusal.Compacted.At(Revision);
+        }
+
+        // The request limit also limits the size of a value.
+        if (fields.Interval.IsSingle && readRevision == IKeyReader.Newest) ReadMeter.Excuse();
+        var result = RangeAnswer.Encode(Keys, fields, readRevision, answerLimitBytes, memory);
+
+        // Check again, because a compaction during the read may have dropped versions.
+        return readRevision < compacted.Horizon.For(fields.Interval) ? Refusal.Compacted.At(Revision)
+            : result is { } answer ? ToResult(answer)
+            : Refusal.AnswerTooLarge.At(Revision);
+    }
+
+    private CommandResult Txn(ReadOnlyMemory<byte> request)
+    {
+        if (TxnFields.Read(request, out var txn) is { } refusal)
+        {
+            return refusal.At(Revision);
+        }
+
+        if (!txn.IsReadOnly)
+        {
+            return Refusal.UnknownCommand.At(Revision);
+        }
+
+        if (TxnPath.Choose(txn, Keys, Revision, compacted.Horizon, Gaps, out var path) is { } pathRefusal)
+        {
+            return pathRefusal.At(Revision);
+        }
+
+        using var run = new TxnRun(Keys, Revision, answerLimitBytes, memory);
+        var answer = run.Execute(txn, path);
+
+        // Check again, because a compaction during the read may have dropped versions.
+        return path.ReadsBelow(compacted.Horizon) ? Refusal.Compacted.At(Revision)
+            : answer is not null ? ToResult(answer.Encode(), copies: 2)
+            : run.Refusal!.At(Revision);
+    }
+
+    private CommandResult ListAlarms(ReadOnlyMemory<byte> request) =>
+        !ReferenceEquals(Alarms.Apply(request, isFromCluster: false, out var answer, out var refusal), Alarms)
+            ? Refusal.UnknownCommand.At(Revision)
+            : refusal?.At(Revision) ?? Answer(answer);
+
+    private CommandResult Hash(ReadOnlyMemory<byte> request, Action<long>? onHashed)
+    {
+        // HashKVRequest and CompactionRequest both have the revision in field 1, so they can share a parser.
+        if (CompactionFields.Read(request, out var fields) is { } refusal)
+        {
+            return refusal.At(Revision);
+        }
+
+        var readRevision = fields.Revision <= 0 ? Revision : fields.Revision;
+        if (readRevision > Revision)
+        {
+            return Refusal.FutureRevision.At(Revision);
+        }
+
+        while (compacted.Horizon is var oldest && readRevision >= oldest.Highest && !Gaps.Contains(readRevision))
+        {
+            var hash = ContentDigest.Compute(Keys, readRevision, new(oldest.Highest), onHashed);
+
+            // Retry if a concurrent compaction may have dropped versions before they were hashed.
+            if (compacted.Horizon == oldest || !Index.LosesCompactedVersions)
+            {
+                return Answer(
+                    new HashKVResponse { Hash = hash, CompactRevision = oldest.Highest, HashRevision = readRevision }.ToByteArray());
+            }
+        }
+
+        return Refusal.Compacted.At(Revision);
+    }
+
+    private CommandResult GetLeaseKeys(ReadOnlyMemory<byte> request) =>
+        LeaseFields.Read(request, out var fields) is { } refusal ? refusal.At(Revision)
+        : Keys.Leases.Find(fields.Id) is { } lease
+            ? ToResult(LeaseAnswers.EncodeKeys(Index.GetLeaseKeys(lease).Select(version => version.Key), memory))
+        : Refusal.NoSuchLease.At(Revision);
+
+    /// <summary>A txn has two copies of its answer, because the parts are built first.</summary>
+    private CommandResult ToResult(EncodedAnswer answer, int copies = 1) =>
+        answer.IsWritten ? Answer(answer.Bytes) : Refusal.NoMemoryFor(answer.SizeBytes, memory.MaxBytes / copies).At(Revision);
+
+    private CommandResult Answer(ReadOnlyMemory<byte> payload) => new(0, null, Revision, payload);
+}
