@@ -1,5 +1,5 @@
 #!/usr/bin/env pwsh
-# Usage: ./build.ps1 [restore|build|test|test-slow|pack]
+# Usage: ./build.ps1 [restore|build|test|test-slow|pack|docs|release]
 #        ./build.ps1 publish [native, or a runtime identifier, such as linux-arm64; default: this machine's]
 #        ./build.ps1 prove [names of proofs in docs/internals/proof.md; default: all long runs] [no-build]
 #        ./build.ps1 prove pressure [seed=FIRST] [seeds=COUNT] [minutes=30] [aq=PATH]
@@ -7,7 +7,7 @@
 #        ./build.ps1 run [arguments of aq; default: cluster]
 [CmdletBinding()]
 param(
-    [ValidateSet('restore', 'build', 'test', 'test-slow', 'prove', 'pack', 'publish', 'run')]
+    [ValidateSet('restore', 'build', 'test', 'test-slow', 'prove', 'pack', 'docs', 'release', 'publish', 'run')]
     [string] $Target = 'build',
     [Parameter(ValueFromRemainingArguments)]
     [string[]] $Arguments = @()
@@ -31,6 +31,8 @@ switch ($Target) {
     }
     'prove'   { ./tests/prove.ps1 @Arguments }
     'pack'    { dotnet pack ActorQuorum.sln -c Release -o artifacts }
+    'docs'    { ./docs/site/build.ps1 }
+    'release' { ./src/Package/release.ps1 }
     'publish' {
         if ($Arguments.Count -gt 1) { throw 'publish takes the word native or one runtime identifier, such as linux-arm64 or win-x64.' }
         $project = 'src/ActorQuorum.Cli'

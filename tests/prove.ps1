@@ -22,7 +22,8 @@ foreach ($argument in $args -like '*=*') {
 
 $firstSeed = $options['seed'] ?? 1
 $seedCount = $options['seeds'] ?? [int]::MaxValue
-$moveSeeds = "$firstSeed..$([int]$firstSeed + ($options['seeds'] ?? 100) - 1)"
+function Get-Seeds([int] $Count) { "$firstSeed..$([int]$firstSeed + ($options['seeds'] ?? $Count) - 1)" }
+$moveSeeds = Get-Seeds 100
 $lastClientSeed = [int]$firstSeed + ($options['seeds'] ?? 500) - 1
 $minutes = $options['minutes'] ?? ($options['seeds'] ? [int]::MaxValue : 30)
 $pressed = $options['aq'] ?? "$runs/native/aq"
@@ -34,7 +35,7 @@ $proofs = [ordered]@{
     somebugs = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build', '--environment', "ACTORQUORUM_BUG_PART=$firstSeed"),
         '(Failed|Passed): +\d+'
     reach    = ($searches, 'reach'), '^\w+: [\d.]+ %'
-    changes  = ($searches, 'changes', $firstSeed, 30), '^found: .*'
+    changes  = ($searches, 'changes', $firstSeed), '^found: .*'
     storm    = ($searches, 'storm', $firstSeed, ($options['seeds'] ?? 100)), '^\d+ of \d+ seeds.*'
     sweeps   = ('test', 'ActorQuorum.sln', '--no-build', '--filter', 'Length=long'), '(Failed|Passed): +\d+'
     systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long|Length=medium'),
@@ -52,12 +53,12 @@ $proofs = [ordered]@{
     etcd     = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'IndexFileCallsTests',
         '--environment', "MOVE_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
     fresh    = ($searches, 'new', ($options['seed'] ?? $now)), '^\d+ of \d+ seeds.*'
-    raft     = ($aq, 'simulate', '--seeds', '1..500'), $seeds
-    journal  = ($aq, 'simulate', '--runs', 'journal', '--seeds', '1..300'), '\d+ of \d+ seeds \(\S+\)|\d+ (moves|erasures|restores)'
-    sick     = ($aq, 'simulate', '--runs', 'sick', '--seeds', '1..300'), '\d+ of \d+ seeds \(\S+\)|\d+ x \w+'
+    raft     = ($aq, 'simulate', '--seeds', (Get-Seeds 500)), $seeds
+    journal  = ($aq, 'simulate', '--runs', 'journal', '--seeds', (Get-Seeds 300)), '\d+ of \d+ seeds \(\S+\)|\d+ (moves|erasures|restores)'
+    sick     = ($aq, 'simulate', '--runs', 'sick', '--seeds', (Get-Seeds 300)), '\d+ of \d+ seeds \(\S+\)|\d+ x \w+'
     client   = ('run', '--no-build', '--project', 'tests/ActorQuorum.ClientSimulation', '--', $firstSeed, $lastClientSeed), '^\d+ of \d+ seeds.*'
     proxies  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'ProxyTests'), '(Failed|Passed|Skipped): +\d+'
-    constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', '1..1500', '--duration', 20), $seeds
+    constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', (Get-Seeds 1500), '--duration', 20), $seeds
     fuzz     = ('run', '--no-build', '--project', 'tests/ActorQuorum.Fuzz.Tests', '--', 200000), '(?<=^\| )[^|]+ \| \d+(?= \|)'
     akka     = ($chaos, 'long', "$runs/akka", 1, 2, 8), '^(faults|members downed and ended|violations): .*'
     bank     = ($chaos, 'bank', "$runs/bank", 1, 8, 'samples/Bank/bin/Debug/net10.0/Bank.dll'), '^(faults|transfers \w+|money .*): .*'

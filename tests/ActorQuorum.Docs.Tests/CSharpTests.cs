@@ -7,7 +7,10 @@ public sealed class CSharpTests
 {
     /// <summary>A copied snippet without usings is only a fragment. It is compiled as part of its source file.</summary>
     public static TheoryData<string> Places =>
-        [.. CodeBlock.In("csharp").Where(block => block.Source.Length == 0 || IsUsing(block.Lines[0])).Select(block => block.Place)];
+    [
+        .. CodeBlock.In("csharp").Where(block => !block.IsPartOfProject && (block.Source.Length == 0 || IsUsing(block.Lines[0])))
+            .Select(block => block.Place),
+    ];
 
     public static TheoryData<string> CopiedPlaces =>
         [.. CodeBlock.In("csharp").Where(block => block.Source.Length > 0).Select(block => block.Place)];

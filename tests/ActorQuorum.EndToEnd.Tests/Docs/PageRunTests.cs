@@ -17,7 +17,8 @@ public abstract class PageRunTests(ITestOutputHelper output)
     /// <summary>Splits the pages into three parts, because only classes run in parallel. CI runs the first.</summary>
     public static TheoryData<string> GetPages(string part) =>
     [
-        .. Page.All.SelectMany(page => page.Blocks).Where(block => block.Language == "csharp" || block.Commands.Any())
+        .. Page.All.Where(page => !page.Blocks.Any(block => block.IsPartOfProject))
+            .SelectMany(page => page.Blocks).Where(block => block.Language == "csharp" || block.Commands.Any())
             .Select(block => block.Run).Distinct().Where(name => GetPart(name) == part),
     ];
 

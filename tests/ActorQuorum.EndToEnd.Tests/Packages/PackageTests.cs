@@ -33,6 +33,15 @@ public sealed class PackageTests : IDisposable
         File.Copy(In(Repository.Root, "samples/QuickStart/Program.cs"), In(shop, "Program.cs"), overwrite: true);
         (await DotnetAsync("run", "--project", shop)).ShouldBe("hello, from the Leader n1");
 
+        await DotnetAsync("publish", shop, "--use-current-runtime", "-p:PublishTrimmed=true", "-o", In("trimmed"));
+        var trimmed = await CliProcess.RunAsync(CliProcess.StartProgram(In("trimmed/shop")));
+        trimmed.Output.Trim().ShouldBe("hello, from the Leader n1", trimmed.ToString());
+
+        // This server is older than the program's node.
+        await PackAsync(feed, "0.0.0-older");
+        await DotnetAsync("add", shop, "package", "ActorQuorum.Server", "--version", "0.0.0-older", "--no-restore");
+        (await DotnetAsync(exitCode: 1, ["build", shop])).ShouldMatch("error AQ0200: .*ActorQuorum.Server 0.0.0-older");
+
         await DotnetAsync("tool", "install", "aq", "--add-source", feed, "--version", _version, "--tool-path", tools);
         var help = await CliProcess.RunAsync(CliProcess.StartProgram(In(tools, "aq"), "--help"));
         help.Output.ShouldContain("aq cluster");
@@ -59,13 +68,13 @@ public sealed class PackageTests : IDisposable
         Directory.Exists(In($"packages/actorquorum.testkit/{_version}")).ShouldBeTrue();
     }
 
-    private async Task PackAsync(string feed)
+    private async Task PackAsync(string feed, string? version = null)
     {
         // The projects were built with the tests, in the same configuration.
         await DotnetAsync(
-            "pack", In(Repository.Root, "ActorQuorum.sln"), "-o", feed, $"-p:PackageVersion={_version}",
+            "pack", In(Repository.Root, "ActorQuorum.sln"), "-o", feed, $"-p:PackageVersion={version ?? _version}",
             "--no-build", "-c", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name);
-        Directory.EnumerateFiles(feed, "*.nupkg").Count(file => Path.GetFileName(file) != $"ActorQuorum.DistributedLock.{_version}.nupkg")
+        Directory.EnumerateFiles(feed, "*.nupkg").Count(file => !file.Contains("ActorQuorum.DistributedLock.0", StringComparison.Ordinal))
             .ShouldBe(Directory.EnumerateFiles(feed, "*.snupkg").Count(), "each package with an assembly has its symbols");
 
         await File.WriteAllTextAsync(In("nuget.config"), $"""
@@ -84,12 +93,14 @@ public sealed class PackageTests : IDisposable
 
     private string In(string name) => Path.Combine(_folder.FullName, name);
 
+    private Task<string> DotnetAsync(params IEnumerable<string> arguments) => DotnetAsync(exitCode: 0, arguments);
+
     /// <summary>Runs a dotnet command without reusable build nodes, because they would keep its output pipes open.</summary>
-    private async Task<string> DotnetAsync(params IEnumerable<string> arguments)
+    private async Task<string> DotnetAsync(int exitCode, IEnumerable<string> arguments)
     {
         await using var process = CliProcess.StartProgram(
             "env", ["-C", _folder.FullName, "MSBUILDDISABLENODEREUSE=1", "dotnet", .. arguments]);
-        (await process.WaitForExitAsync(s_timeout)).ShouldBe(0, process.ToString());
+        (await process.WaitForExitAsync(s_timeout)).ShouldBe(exitCode, process.ToString());
         return process.Output.Trim();
     }
 }

@@ -96,6 +96,9 @@ internal sealed record CodeBlock(string Place, string Language, int Indent, List
     /// <summary>Blocks with the same value run together: the page's name, and <c>#NAME</c> after a comment <c>run: NAME</c>.</summary>
     public string Run { get; init; } = "";
 
+    /// <summary>Whether the block is one of several files of a program. Its first line then has its name.</summary>
+    public bool IsPartOfProject => Lines is [['/', '/', .., '.', 'c', 's'], ..];
+
     public string Text => string.Join('\n', Lines) + "\n";
 
     /// <summary>The shell lines. In a console block, lines without a prompt are output.</summary>
