@@ -7,7 +7,7 @@ public sealed class LockBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Lease = "src/ActorQuorum.Abstractions/Locks/RenewedLease.cs";
     private const string Lock = "src/ActorQuorum.Abstractions/Locks/QuorumLock.cs";
-    private const string Locks = "src/ActorQuorum.Abstractions/Locks/QuorumLocks.cs";
+    private const string Locks = "src/ActorQuorum.Abstractions/Locks/LockTaker.cs";
     private const string Queue = "src/ActorQuorum.Abstractions/Locks/CandidateQueue.cs";
 
     private static readonly ImmutableArray<Mutant> All =

@@ -269,7 +269,7 @@ public sealed class QuorumStore
     internal static CommandResult EnsureSuccess(CommandResult result) => result switch
     {
         { IsSuccess: true } => result,
-        { ErrorCode: ErrorCode.TooManyKeys } => throw new QuorumException(QuorumError.Overloaded, result.Error),
+        { ErrorCode: ErrorCode.TooManyKeys } => throw new QuorumException(QuorumError.Overloaded, result.Error!),
 
         // Not Refused, which would say that nothing was changed.
         { Error: { } text } when text.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal) =>

@@ -1,6 +1,7 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
+using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.StateMachine.Appends;

@@ -1,9 +1,11 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
+using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;
 

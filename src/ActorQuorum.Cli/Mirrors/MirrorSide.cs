@@ -204,7 +204,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
     {
         try
         {
-            return await (group ?? endpoints).CallAsync(start, CallRules.Read(timeout), stop);
+            return await (group ?? endpoints).Runner.CallAsync(start, CallRules.Read(timeout), stop);
         }
         catch (CallFailedException failure)
         {

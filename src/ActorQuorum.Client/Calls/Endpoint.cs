@@ -1,4 +1,5 @@
 using System.Text;
+using ActorQuorum.Client.Streamed;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;

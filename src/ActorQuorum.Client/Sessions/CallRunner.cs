@@ -1,5 +1,6 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Streamed;
+using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using Google.Protobuf;

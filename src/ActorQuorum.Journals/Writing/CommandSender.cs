@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;

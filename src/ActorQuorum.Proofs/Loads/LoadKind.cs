@@ -1,5 +1,3 @@
-using ActorQuorum.Proofs.Pressure;
-
 namespace ActorQuorum.Proofs.Loads;
 
 /// <summary>What a writer does.</summary>

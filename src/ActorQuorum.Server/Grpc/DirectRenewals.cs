@@ -3,6 +3,8 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.IO.Pipelines;
 using ActorQuorum.Etcd;
+using ActorQuorum.Server.Http;
+using ActorQuorum.Server.Metrics;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;

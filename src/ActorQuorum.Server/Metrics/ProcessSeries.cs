@@ -13,7 +13,7 @@ internal static class ProcessSeries
     public static IEnumerable<MetricFamilySnapshot> Measure(DescriptorAccount descriptors)
     {
         yield return MetricFamilySnapshot.Counter(
-            "process_cpu_seconds", "Processor time of the whole process, in user and kernel mode.",
+            "process_cpu_seconds", "CPU time of the whole process, in user and kernel mode.",
             [MetricSeriesSnapshot.Of(Environment.CpuUsage.TotalTime.TotalSeconds)]);
         yield return Gauge("process_resident_memory_bytes", "Physical memory of the process.", Environment.WorkingSet);
         yield return Gauge("process_start_time_seconds", "Start time of the process, in seconds since 1970.", s_startSeconds.Value);

@@ -1,4 +1,4 @@
-using Raft = ActorQuorum.Core.Raft;
+using Raft = ActorQuorum.Core.Raft.Turns;
 using Wire = ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Events;

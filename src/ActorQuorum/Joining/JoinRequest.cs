@@ -117,7 +117,7 @@ internal static class JoinRequest
             };
             try
             {
-                var answer = await group.CallAsync(
+                var answer = await group.Runner.CallAsync(
                     (node, call) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("Cluster", "MemberList"), null, call, request),
                     CallRules.Read(triesOnce ? RejoinTimeout : Timeout), cancellationToken).ConfigureAwait(false);
                 return MemberListResponse.Parser.ParseFrom(answer);

@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;

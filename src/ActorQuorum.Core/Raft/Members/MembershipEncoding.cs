@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft.Members;
 

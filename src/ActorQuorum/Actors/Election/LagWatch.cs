@@ -52,7 +52,7 @@ internal sealed class LagWatch(Replica node)
 
     private void Report(ProblemKind kind, string? description)
     {
-        const string Remedy = "If the number does not fall, check that member's log, disk, processors and network, or write less.";
+        const string Remedy = "If the number does not fall, check that member's log, disk, CPU and network, or write less.";
         node.View.Problems.Show(kind, description, Remedy);
     }
 }

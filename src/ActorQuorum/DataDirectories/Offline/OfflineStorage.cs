@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;

@@ -17,7 +17,7 @@ namespace ActorQuorum.Remoting.Encodings;
 internal static partial class MessageEncoding
 {
     /// <summary>The upper bound for indexes, terms and rounds. It ensures that incrementing a received number cannot overflow.</summary>
-    public const ulong NumberLimit = 1UL << 62;
+    public const ulong NumberLimit = PeerProtocol.NumberLimit;
 
     public const int MemberLimit = 1024;
 

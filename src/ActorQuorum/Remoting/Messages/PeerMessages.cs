@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Voting;
-using ActorQuorum.Remoting.Encodings;
 
 namespace ActorQuorum.Remoting.Messages;
 
@@ -83,7 +82,7 @@ internal sealed record SpaceShortage(Shortage Kind) : PeerMessage;
 internal sealed record DiskLimit(long Bytes) : PeerMessage
 {
     /// <summary>The <see cref="Bytes"/> of a sender that has only quotas to report.</summary>
-    public const long Unlimited = (long)MessageEncoding.NumberLimit - 1;
+    public const long Unlimited = (long)PeerProtocol.NumberLimit - 1;
 
     /// <summary>The sender's <c>storage.quota</c>, if it counts all keys. Otherwise zero.</summary>
     public long KeyQuotaBytes { get; init; }

@@ -8,6 +8,8 @@ namespace ActorQuorum.Remoting.Messages;
 /// </summary>
 internal static class PeerProtocol
 {
+    public const ulong NumberLimit = 1UL << 62;
+
     public const int SerializerId = 7101;
 
     /// <summary>The oldest version that this release reads. Version 1 did not use Akka.Remote.</summary>

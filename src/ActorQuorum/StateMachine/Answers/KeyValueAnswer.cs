@@ -19,7 +19,7 @@ internal static class KeyValueAnswer
     /// The maximum response size, which is the same on every node. A response is built in a single array, which must fit in memory
     /// alongside the store's data.
     /// </summary>
-    public const int SizeLimitBytes = 512 << 20;
+    public const int SizeLimitBytes = Refusal.MaxAnswerBytes;
 
     private const int MaxPageKeys = 2048;
     private const int MaxPageKeyBytes = 256 << 10;

@@ -1,5 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.Answers;
 
 namespace ActorQuorum.StateMachine.Operations;
 
@@ -10,6 +9,8 @@ namespace ActorQuorum.StateMachine.Operations;
 /// </summary>
 internal sealed record Refusal(int Code, string Error)
 {
+    public const int MaxAnswerBytes = 512 << 20;
+
     private const int InvalidArgument = 3;
     private const int NotFound = 5;
     private const int ResourceExhausted = 8;
@@ -58,7 +59,7 @@ internal sealed record Refusal(int Code, string Error)
 
     public static Refusal AnswerTooLarge { get; } = new(
         ResourceExhausted,
-        $"etcdserver: the answer exceeds {KeyValueAnswer.SizeLimitBytes >> 20} MiB; ask for fewer keys at a time, or without values");
+        $"etcdserver: the answer exceeds {MaxAnswerBytes >> 20} MiB; ask for fewer keys at a time, or without values");
 
     /// <summary>The receiving node refuses the txn before it reaches the log (see <see cref="RequestCost.IsExcessive"/>).</summary>
     public static Refusal TooMuchWork { get; } =
