@@ -236,7 +236,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
-          description: Run aq doctor to see which member is behind. Check its log, disk, processors and network.
+          description: Run aq doctor to see which member is behind. Check its log, disk, CPU and network.
 
       - alert: ActorQuorumBackupOverdue
         expr: actorquorum_problem{kind=~"backup-overdue|backups-ended|backups-of-other-data"} == 1

@@ -12,8 +12,8 @@ namespace ActorQuorum.Searches;
 internal sealed record Change(SyntaxNode Node, string Effect)
 {
     /// <summary>
-    /// The name of an array in the <see cref="AppContext"/>. Its first item selects a change. The item with a change's number is set
-    /// whenever that change would make a difference.
+    /// The name of an array in the <see cref="AppContext"/>. A change is on if the item with its number is negative. Otherwise
+    /// that item is set whenever the change would make a difference.
     /// </summary>
     public const string Switches = "switches";
 
@@ -23,7 +23,7 @@ internal sealed record Change(SyntaxNode Node, string Effect)
         {
             private static readonly int[] s_all = (int[])System.AppContext.GetData("{{Switches}}")!;
 
-            public static bool Skipped(int number) => (s_all[number] = number) == s_all[0];
+            public static bool Skipped(int number) => s_all[number] < 0 || (s_all[number] = number) < 0;
             public static bool Flipped(int number, bool value) => value ^ Skipped(number);
             public static bool True(int number, bool value) => value || Skipped(number);
             public static bool False(int number, bool value) => value && !Skipped(number);

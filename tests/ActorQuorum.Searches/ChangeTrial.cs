@@ -5,16 +5,17 @@ namespace ActorQuorum.Searches;
 
 /// <summary>
 /// Tries the standard searches on bugs that nobody chose. They first run without a change, and note where each would make a difference.
-/// A change then gets only those searches, until one fails or its time is over.
+/// Each search then gets all changes that are not found yet, because most of those are harmless. If it fails, it gets each half of them.
+/// A change counts as found only if a search fails with that change alone.
 /// </summary>
-internal sealed class ChangeTrial(int seed, int count, TimeSpan timePerChange)
+internal sealed class ChangeTrial(int seed, int count)
 {
     private static readonly TimeSpan s_maxSearch = TimeSpan.FromMinutes(10);
-    private static readonly TimeSpan s_startTime = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan s_startTime = TimeSpan.FromSeconds(10);
 
     private readonly string _folder = Path.Combine(SourceTree.Root, "artifacts", "changes");
     private readonly ConcurrentDictionary<Search, SearchResult> _controls = [];
-    private int _found;
+    private readonly ConcurrentDictionary<int, string> _found = [];
 
     public async Task<bool> RunAsync()
     {
@@ -22,9 +23,21 @@ internal sealed class ChangeTrial(int seed, int count, TimeSpan timePerChange)
         var changes = Change.Draw(seed, Math.Min(count, SearchProcess.MaxChanges));
         foreach (var (name, bytes) in Change.Compile(changes)) await File.WriteAllBytesAsync(Path.Combine(_folder, $"{name}.dll"), bytes);
         await ForEachAsync(program, Search.Standard, ControlAsync);
-        await ForEachAsync(program, changes.Index(), async (process, change) =>
-            Console.WriteLine($"{change.Index + 1}. {change.Item}\n    {await TryAsync(process, change.Index + 1)}"));
-        Console.WriteLine($"found: {_found} of {changes.Count} changes");
+        var sound = _controls.Keys.Where(search => _controls[search].Failure is null)
+            .OrderBy(search => _controls[search].Duration).ToList();
+        var touching = sound.SelectMany(search => _controls[search].Touched, (search, number) => (search, number))
+            .ToLookup(pair => pair.number, pair => pair.search);
+
+        // Most endless loops show at once. Among other changes, each would cost several time limits.
+        await ForEachAsync(program, touching, (process, searches) => TryAsync(process, searches.First(), [searches.Key]));
+        await ForEachAsync(program, sound, (process, search) => TryAsync(process, search, _controls[search].Touched));
+        for (var number = 1; number <= changes.Count; number++)
+        {
+            var result = _found.GetValueOrDefault(number, $"SURVIVED the {touching[number].Count()} searches that it affects");
+            Console.WriteLine($"{number}. {changes[number - 1]}\n    {result}");
+        }
+
+        Console.WriteLine($"found: {_found.Count} of {changes.Count} changes");
         return _controls.Values.All(control => control.Failure is null);
     }
 
@@ -40,34 +53,25 @@ internal sealed class ChangeTrial(int seed, int count, TimeSpan timePerChange)
 
     private async Task ControlAsync(SearchProcess process, Search search)
     {
-        _controls[search] = await process.RunAsync(change: 0, search, s_maxSearch);
+        _controls[search] = await process.RunAsync(changes: [], search, s_maxSearch);
         if (_controls[search].Failure is { } failure) Console.WriteLine($"{search.Name} fails without a change: {failure}");
     }
 
-    private async Task<string> TryAsync(SearchProcess process, int change)
+    private async Task TryAsync(SearchProcess process, Search search, int[] changes)
     {
-        var touching = _controls.Where(control => control.Value.Failure is null && control.Value.Touched.Contains(change)).ToList();
-
-        // The kinds take turns, and each test class counts as a kind.
-        var ordered = touching.OrderBy(control => control.Value.Duration).GroupBy(control => control.Key.Name.Split(' ', '.')[0])
-            .SelectMany(kind => kind.Index()).OrderBy(next => (next.Index + 1) * next.Item.Value.Duration).Select(next => next.Item);
-        var spent = TimeSpan.Zero;
-        var tried = 0;
-        foreach (var (search, control) in ordered.TakeWhile(_ => spent < timePerChange))
+        changes = [.. changes.Except(_found.Keys)];
+        var limit = s_startTime + (5 * _controls[search].Duration);
+        if (changes.Length == 0 || (await process.RunAsync(changes, search, limit)).Failure is not { } failure) return;
+        if (changes.Length > 1)
         {
-            var result = await process.RunAsync(change, search, s_startTime + (5 * control.Duration));
-            spent += result.Duration;
-            tried++;
-            if (result.Failure is null) continue;
-
-            // An earlier change may have damaged the process, or the machine may have been busy.
-            process.Dispose();
-            if ((await process.RunAsync(change, search, s_startTime + (5 * control.Duration))).Failure is null) continue;
-            process.Dispose();
-            Interlocked.Increment(ref _found);
-            return $"found by {search.Name}: {result.Failure}";
+            await TryAsync(process, search, changes[..(changes.Length / 2)]);
+            await TryAsync(process, search, changes[(changes.Length / 2)..]);
+            return;
         }
 
-        return touching.Count == 0 ? "SURVIVED: it makes no difference in any search" : $"SURVIVED {tried} of {touching.Count} searches";
+        // An earlier change may have damaged the process, or the machine may have been busy.
+        if ((await process.RunAsync(changes: [], search, limit)).Failure is not null) process.Dispose();
+        if ((await process.RunAsync(changes, search, limit)).Failure is null) return;
+        if (_found.TryAdd(changes[0], $"found by {search.Name}: {failure}")) Console.WriteLine($"{search.Name} finds change {changes[0]}");
     }
 }

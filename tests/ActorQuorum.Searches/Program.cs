@@ -11,8 +11,8 @@ var hasPassed = args switch
     ["reach"] => Reach.Measure(),
     ["reach", var path] => Reach.Report(path),
     _ when !args.Skip(1).All(text => uint.TryParse(text, out _)) || args is [_, _, "0"] => Explain(),
-    ["changes", var seed, var seconds, .. { Length: <= 1 } count] =>
-        await new ChangeTrial((int)Parse(seed), (int)Parse(count.FirstOrDefault(Changes)), TimeSpan.FromSeconds(Parse(seconds))).RunAsync(),
+    ["changes", var seed, .. { Length: <= 1 } count] =>
+        await new ChangeTrial((int)Parse(seed), (int)Parse(count.FirstOrDefault(Changes))).RunAsync(),
     ["serve"] => SearchProcess.Serve(),    ["new", var first] =>
         Run(Search.Runs.SelectMany(runs => Search.ForSeeds(runs.Kind, Parse(first), 1 + (runs.Seeds / StandardSeedsPerNew)))),
     [var kind, var first, .. { Length: <= 1 } count] when Search.Runs.Any(runs => runs.Kind == kind) =>
@@ -39,8 +39,7 @@ static bool Explain()
         KIND SEED [COUNT]     runs seeds of one kind: {string.Join(", ", Search.Runs.Select(runs => runs.Kind))}
         new SEED              runs a few seeds of every kind
         reach [FILE]          measures the branches that the standard searches run, or reads them from coverlet's file
-        changes SEED SECONDS  draws {Changes} changes of the code, and searches for each one for at most this time.
-                              A third number draws that many instead
+        changes SEED [COUNT]  draws changes of the code, {Changes} by default, and runs the standard searches on them
         """);
     return false;
 }

@@ -17,26 +17,27 @@ internal sealed class SearchProcess(string program) : IDisposable
 
     private Process? _process;
 
-    /// <summary>The other process's work. Each line of its input has the number of a change, and the name of a search.</summary>
+    /// <summary>The other process's work. Each line of its input has the numbers of some changes, and the name of a search.</summary>
     public static bool Serve()
     {
         var switches = new int[1 + MaxChanges];
         AppContext.SetData(Change.Switches, switches);
         var searches = Search.Standard;
-        while (Console.ReadLine()?.Split(' ', 2) is [var change, var name])
+        while (Console.ReadLine()?.Split(' ', 2) is [var changes, var name])
         {
             Array.Clear(switches);
-            switches[0] = int.Parse(change, CultureInfo.InvariantCulture);
+            foreach (var number in changes.Split(',', StringSplitOptions.RemoveEmptyEntries))
+                switches[int.Parse(number, CultureInfo.InvariantCulture)] = -1;
             var error = Record.Exception(searches.First(search => search.Name == name).Run);
             var text = error is null ? "" : $"{error.GetType().Name}: {error.Message.ReplaceLineEndings(" ")}";
-            var touched = string.Join(' ', switches.Skip(1).Where(number => number > 0));
+            var touched = string.Join(' ', switches.Where(number => number > 0));
             Console.WriteLine($"{Mark}{touched}\t{text[..Math.Min(text.Length, 160)]}");
         }
 
         return true;
     }
 
-    public async Task<SearchResult> RunAsync(int change, Search search, TimeSpan limit)
+    public async Task<SearchResult> RunAsync(int[] changes, Search search, TimeSpan limit)
     {
         _process ??= Process.Start(new ProcessStartInfo("dotnet", [program, "serve"])
         {
@@ -44,7 +45,7 @@ internal sealed class SearchProcess(string program) : IDisposable
             Environment = { ["DOTNET_GCHeapHardLimit"] = "0x100000000", ["DOTNET_GCgen0size"] = "0x8000000" },
         })!;
         var clock = Stopwatch.StartNew();
-        await _process.StandardInput.WriteLineAsync($"{change} {search.Name}");
+        await _process.StandardInput.WriteLineAsync($"{string.Join(',', changes)} {search.Name}");
         var reading = ReadAsync(_process);
         if (await Task.WhenAny(reading, Task.Delay(limit)) == reading && (await reading)?.Split('\t', 3) is [_, var touched, var failure])
         {

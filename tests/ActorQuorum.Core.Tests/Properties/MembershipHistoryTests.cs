@@ -38,6 +38,7 @@ public sealed class MembershipHistoryTests
                 }
 
                 index = Math.Max(index, compacted);
+                SnapshotMetadata.TryDecode(Replay(random.Next(log.Count)).Encode(), out _).ShouldBeTrue();
                 history.Founders.ShouldBe(Replay(log.Count).Founding);
                 history.Latest.Members.ShouldBe(Replay(log.Count).Membership.Members);
                 history.CommittedAt(index).Members.ShouldBe(Replay(index).Membership.Members);

@@ -22,14 +22,14 @@ internal sealed partial class Schedule
     {
         EndFaults();
         _cluster.Run(TimeSpan.FromMilliseconds(choice / 8 % 2000));
-        Leader().Change(++_requestId, PickChange(choice));
+        Leader().Change(Ask(Leader()), PickChange(choice));
     }
 
     private void ChangeOrCompact(int kind, int choice, CoreNode node)
     {
         switch (kind)
         {
-            case < 16: Leader().Change(++_requestId, PickChange(choice)); break;
+            case < 16: Leader().Change(Ask(Leader()), PickChange(choice)); break;
             case < 20: if (_cluster.Nodes.Count < MaxNodes) _cluster.Join(); break;
             case < 28: TakeSnapshot(node); break;
             case < 42: DeliverSnapshot(choice); break;

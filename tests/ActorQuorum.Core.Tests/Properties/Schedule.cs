@@ -20,6 +20,7 @@ internal sealed partial class Schedule
     private readonly CoreCluster _cluster;
     private readonly Dictionary<CoreNode, Queue<Persisted>> _unreportedWrites = [];
     private readonly List<RaftMessage> _delivered = [];
+    private readonly List<(CoreNode Node, long Id)> _requests = [];
     private long _requestId;
     private int _stepCount;
 
@@ -54,6 +55,21 @@ internal sealed partial class Schedule
         leader.Propose(++_requestId);
         _cluster.RunUntil(() => GetMembers(leader).All(n => n.Core.CanVote && n.Applied.Count == leader.Core.Log.LastIndex));
         Invariants.LogsMatch();
+        foreach (var (node, id) in _requests.Where(request => _cluster.Nodes.Contains(request.Node)))
+        {
+            long[] answered =
+            [
+                .. node.Accepted.Select(next => next.RequestId), .. node.Refused, .. node.Reads.SelectMany(next => next.RequestIds),
+                .. node.ChangesDone.Select(next => next.RequestId), .. node.ChangesRefused.Select(next => next.RequestId),
+            ];
+            answered.Count(next => next == id).ShouldBe(1, "a node that keeps running answers each request once");
+        }
+    }
+
+    private long Ask(CoreNode node)
+    {
+        _requests.Add((node, ++_requestId));
+        return _requestId;
     }
 
     private void EndFaults()
@@ -76,7 +92,7 @@ internal sealed partial class Schedule
             case < 700: Advance([.. _cluster.Nodes]); break;
             case < 870: ReportOrSync(node); break;
             case < 890: WriteOnly(node); break;
-            case < 940: Leader().Propose(++_requestId); break;
+            case < 940: Leader().Propose(Ask(Leader())); break;
             case < 970: Read(node.Role == Role.Leader ? node : Leader(), choice); break;
             case < 976: node.Restart(isCopy: choice / 16 % 4 == 0 && !_changesMembers && CanLoseDisk(node)); break;
             case < 979: Wipe(node); break;
@@ -145,7 +161,7 @@ internal sealed partial class Schedule
 
     private void Read(CoreNode node, int choice)
     {
-        Invariants.ReadBegins(++_requestId);
+        Invariants.ReadBegins(Ask(node));
 
         // A follower can forward a read to a node that has lost its leadership.
         var sender = _cluster.Nodes[choice / 16 % _cluster.Nodes.Count];

@@ -44,7 +44,7 @@ internal sealed class SessionSearch
         for (var step = 0; step < 8; step++)
         {
             RequireService();
-            Random.Pick<Action>(LoseAnswer, LoseAnswer, StopAll, GiveUp, Refuse, StallApplying, ChangeLeader, Expire)();
+            Random.Pick<Action>(LoseAnswer, LoseAnswer, StopAll, GiveUp, Refuse, StallApplying, ChangeLeader, Expire, OutlastLeaders)();
         }
 
         RequireService();
@@ -87,7 +87,7 @@ internal sealed class SessionSearch
         _program.Link.DeafUntil = _cluster.Now + outage;
         var put = BeginPut();
         Wait(0.05);
-        _program.Link.CutUntil = _cluster.Now + outage;
+        if (!Random.OneIn(3)) _program.Link.CutUntil = _cluster.Now + outage;
         End(put, 10).ShouldBeOneOf(null, outage.TotalSeconds < 1 ? null : QuorumError.OutcomeUnknown);
         ReadVersion().ShouldBe(1);
     }
@@ -172,6 +172,22 @@ internal sealed class SessionSearch
         Wait(1);
         ReadVersion().ShouldBe(0);
         _program.Run(_ => _client.Store.Leases.KeepAliveAsync(lease)).ShouldBeNull();
+    }
+
+    /// <summary>An idle lease ends although no leader lasts for its whole time. A renewed one stays.</summary>
+    private void OutlastLeaders()
+    {
+        var leases = _client.Store.Leases;
+        var idle = _program.Run(_ => leases.GrantAsync(TimeSpan.FromSeconds(8)));
+        var renewed = _program.Run(_ => leases.GrantAsync(TimeSpan.FromSeconds(8)));
+        for (var term = 0; term < 5; term++)
+        {
+            Wait(6 + Random.NextDouble());
+            _cluster.HandOver(_cluster.RunUntilLeader());
+            _program.Run(_ => leases.KeepAliveAsync(renewed)).ShouldNotBeNull();
+        }
+
+        _program.Run(_ => leases.GetAsync(idle)).ShouldBeNull();
     }
 
     /// <summary>The client follows a restore, but only if its login works there.</summary>

@@ -57,7 +57,8 @@ public sealed class CommandSearch
     {
         _random = new(seed);
         _pair = new(_random);
-        Action[] rare = [ChangeLeases, ChangeLeases, RaiseAlarm, SkipRevisions, GiveUp, Compact, Forget, Hash, _pair.DoUpkeep, Watch];
+        Action[] rare =
+            [ChangeLeases, ChangeLeases, RaiseAlarm, SkipRevisions, GiveUp, Compact, Forget, Hash, _pair.DoUpkeep, Watch, Lag];
         for (var step = 0; step < 600; step++)
         {
             (_random.OneIn(3) ? _random.Pick(rare) : _random.Pick<Action>(Put, Put, Put, PutAll, Repeat, Commit))();
@@ -145,7 +146,7 @@ public sealed class CommandSearch
 
     private void Commit()
     {
-        var operations = _random.Few(3, DrawOperation);
+        var operations = _random.Few(_random.Pick(3, 6), DrawOperation);
         var isTooWide = _random.OneIn(20);
         if (isTooWide) operations = [.. Enumerable.Repeat(Txns.Get("a"), TxnFields.OperationLimit + 1)];
         if (_random.OneIn(3)) operations = [Txns.Nested(operations)];
@@ -153,6 +154,7 @@ public sealed class CommandSearch
         var command = Command.Encode(CommandKind.Txn, Txns.Txn(compares, operations));
         Store.View.RefuseIfExcessive(command).ShouldBeNull();
         var result = Apply(command);
+        if (_random.OneIn(3)) Watch();
         if (isTooWide) result.Error.ShouldBe(Refusal.TooManyOperations.Error);
     }
 
@@ -290,6 +292,27 @@ public sealed class CommandSearch
 
             return all;
         }
+    }
+
+    /// <summary>A watch is woken by a change, and outlasts a compaction if it is a little behind.</summary>
+    private void Lag()
+    {
+        var store = _random.Pick(Store, _pair.Disk.Store);
+        var key = DrawKey();
+        List<KeyVersion> changes = [];
+        var woken = new TaskCompletionSource();
+        using (var watch = store.Watches.Open(new(new(Encoding.UTF8.GetBytes(key), default)), 0, () => woken.TrySetResult()))
+        {
+            watch.Read(changes, int.MaxValue, long.MaxValue).ShouldBe(WatchState.UpToDate);
+            Apply(StoredText.Put("unwatched", ""));
+            var revisions = _random.Few(3, () => Apply(StoredText.Put(key, "")).Revision);
+            if (revisions.Length > 0 && watch.TryWait()) woken.Task.Wait(Eventually.Deadline).ShouldBeTrue();
+            if (_random.OneIn(3)) Apply(StoredText.Compact(Store.Revision));
+            watch.Read(changes, int.MaxValue, long.MaxValue).ShouldBe(WatchState.UpToDate);
+            changes.Select(change => change.ModRevision).ShouldBe(revisions);
+        }
+
+        store.Watches.Count.ShouldBe(0);
     }
 
     private sealed class Answers : List<string>, IReplyTo

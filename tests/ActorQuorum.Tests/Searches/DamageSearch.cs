@@ -59,9 +59,30 @@ public sealed class DamageSearch
             log.Flush();
         }
 
-        log.WriteSyncMark();
-        log.Flush();
         var entries = ReadAll(log, script.LastIndex);
+        if (_random.OneIn(10))
+        {
+            rig.Disk.Unlink(rig.Disk.FilesUnder(LogRig.Directory)[^1].Path);
+            Should.Throw<FileLostException>(
+                _random.Pick<Action>(log.WriteSyncMark, log.Close, log.ThrowIfLost, () => rig.Write(log, script.Next(1))));
+            return;
+        }
+
+        // After a pause or a clean stop, damage to the last batch is no torn write.
+        if (_random.OneIn(2))
+        {
+            log.WriteSyncMark();
+            log.Flush();
+        }
+        else
+        {
+            _random.Pick<Action>(log.Close, log.Dispose)();
+            if (_random.OneIn(2)) rig.Disk.Crash(CrashMode.LoseUnsynced);
+            LogRig.Open(rig.Disk, out _).Close();
+            rig.Disk.Crash(CrashMode.LoseUnsynced);
+            entries = null;
+        }
+
         var files = rig.Disk.FilesUnder(LogRig.Directory);
         var (path, length) = _random.Pick(files);
 

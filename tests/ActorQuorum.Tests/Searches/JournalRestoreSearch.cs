@@ -34,6 +34,10 @@ public sealed class JournalRestoreSearch : ActorsRig
 
     private async Task RunAsync()
     {
+        // Some ids have begun on the servers of earlier releases.
+        Rig["first"].KnowsRecords = _random.OneIn(2);
+        await _random.Pick<Func<Task>>(WriteAsync, WriteAsync, TrimAsync)();
+        Rig["first"].KnowsRecords = true;
         for (var steps = _random.Next(16); steps > 0 || _clusters.Count == 1; steps--)
         {
             await _random.Pick<Func<Task>>(WriteAsync, WriteAsync, WriteAsync, TrimAsync, EraseAsync, GrowAsync, MoveAsync, ReadAsync)();
@@ -77,10 +81,32 @@ public sealed class JournalRestoreSearch : ActorsRig
 
     private async Task EraseAsync()
     {
+        if (_random.OneIn(3)) await OvertakeErasureAsync();
         await InterruptAsync(() => Connect().EraseAsync(Id, default), _states[^1], []);
         _states.Add([]);
         (await ListAsync(Connect())).ShouldBeEmpty();
         (await ExportAsync()).ShouldBeEmpty();
+    }
+
+    /// <summary>A slow erasure meets the id's next life. It may erase all of that, but never a part.</summary>
+    private async Task OvertakeErasureAsync()
+    {
+        var readsLeft = _random.Next(12);
+        var asked = Rig[_random.Pick(_clusters)];
+        asked.BeforeRead = _ => readsLeft-- == 0 ? LiveAgainAsync() : Task.CompletedTask;
+        var error = await Record.ExceptionAsync(() => Connect().EraseAsync(Id, default));
+        readsLeft = -1;
+        error?.ShouldBeOfType<QuorumException>();
+        var state = await RecoverAsync();
+        if (state.Length > 0) state.ShouldBe(_states[^1]);
+        _states.Add(state);
+
+        async Task LiveAgainAsync()
+        {
+            await Connect().EraseAsync(Id, default);
+            await WriteAsync();
+            await (await PersistAsync()).SnapshotAsync(keptEvents: 1);
+        }
     }
 
     private async Task GrowAsync()
@@ -138,6 +164,7 @@ public sealed class JournalRestoreSearch : ActorsRig
     private async Task RestoreOldAsync()
     {
         var (cluster, backup) = _random.Pick(_backups);
+        if (_random.OneIn(2)) await WriteAsync();
         Rig[cluster] = backup;
         await Rig.AcceptAsync(cluster, [.. _clusters.Skip(1)]);
         await RecoverOrFailAsync(_states);

@@ -42,7 +42,7 @@ public sealed class JournalSearch : ActorsRig
         for (var step = 0; step < 150; step++)
         {
             // A third of the seeds begin with the servers of earlier releases.
-            first.CanAppend = seed % 3 > 0 || step > 20;
+            first.CanAppend = seed % 3 > 0 || step > 20 + (15 * (seed % 2));
             first.KnowsRecords = seed % 3 > 0 || step > 40;
             if (_random.OneIn(10) || step == 41) _program = Connect();
             if (_random.OneIn(20)) Rig[_random.Pick(_clusters)].Disk.Flush();
@@ -53,7 +53,7 @@ public sealed class JournalSearch : ActorsRig
             (await RecoverAsync(new(id.Name))).ShouldBe(id.State);
             var readers = new JournalReaders(_random, _program, _ids);
             if (_random.OneIn(5)) await readers.CheckIndexAsync(areInOrder: !_hasImported);
-            if (_random.OneIn(5)) await readers.CheckIdAsync(id);
+            if (_random.OneIn(5) || !first.KnowsRecords) await readers.CheckIdAsync(id);
             if (_random.OneIn(20)) await readers.CheckClustersAsync(_clusters.Count);
         }
 

@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.StateMachine;
@@ -79,7 +80,12 @@ internal sealed class StorePair
     /// <summary>Writes, merges or reloads the files, or restores the other member from its snapshot.</summary>
     public void DoUpkeep()
     {
+        // The size of the history is the same, whether its changes are in memory or in files.
+        Disk.Store.Files.SealIndex();
+        Disk.Publish();
+        var history = Disk.Store.View.Index is { HasFiles: true } index ? index.MeasureHistory() : default(StoredBytes?);
         Disk.Flush();
+        history?.ShouldBe(Disk.Store.View.Index.MeasureHistory());
         if (_random.OneIn(2)) Disk.Merge(_random.Next(2), 1 + _random.Next(6), steps: _random.Pick(1, int.MaxValue));
         else if (_random.OneIn(2)) Disk.Restart();
         else Memory = StoreHelpers.Restore(StateStream.Of(Memory));

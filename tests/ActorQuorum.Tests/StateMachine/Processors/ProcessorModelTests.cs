@@ -1,5 +1,8 @@
 using System.Globalization;
+using ActorQuorum.Commands;
 using ActorQuorum.Processors;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Tests.StateMachine.Processors;
@@ -37,6 +40,44 @@ public sealed class ProcessorModelTests
 
         one.Digest().ShouldBe(other.Digest());
         foreach (var key in Enumerable.Range(0, 12).Select(Key)) one.Value(key).ShouldBe(model.GetValueOrDefault(key));
+    }
+
+    /// <summary>The leader evaluates a round of commands on a draft. The others adopt or compare each outcome on theirs.</summary>
+    [Fact]
+    [Trait("Kind", "search")]
+    public void Drafts_give_the_writes_and_revisions_of_the_store()
+    {
+        var processors = new ProcessorSet([KeyValuePair.Create<string, ProcessorHandler>("script", RunWithRevision)]);
+        var store = new KeyValueStore(processors: processors);
+        var random = new Random(1);
+        for (var round = 0; round < 100; round++)
+        {
+            var leader = new ProcessorDraft(store.View.Index, store.Revision, processors);
+            var follower = new ProcessorDraft(store.View.Index, store.Revision, processors);
+            for (var left = random.Next(6); left > 0; left--)
+            {
+                var command = Draw();
+                var outcome = leader.Evaluate(Read(command), logIndex: 1);
+                var before = store.Revision;
+                var result = store.Apply(1, command);
+                (outcome.Code, outcome.Writes.Count > 0).ShouldBe((result.Code, store.Revision > before));
+                outcome.Result.ToByteArray().ShouldBe(result.Payload.ToArray());
+                var differs = random.Next(3) == 0;
+                var own = differs ? ProcessFields.Encode("script", "p1=other"u8) : command;
+                if (random.Next(3) == 0) follower.Adopt(outcome);
+                else follower.Compare(Read(own), logIndex: 1, outcome).ShouldBe(!differs);
+            }
+        }
+
+        ReadOnlyMemory<byte> Draw() => ProcessFields.Encode("script", ((Bytes)CreateScript(random)).Span);
+
+        static Bytes RunWithRevision(ProcessorTransaction store, Bytes script) => $"{RunScript(store, script)} {store.Revision}";
+
+        static ProcessFields Read(ReadOnlyMemory<byte> command)
+        {
+            ProcessFields.Read(command[Command.PrefixBytes..], out var fields).ShouldBeNull();
+            return fields;
+        }
     }
 
     private static string Key(int number) => $"k{number}";
