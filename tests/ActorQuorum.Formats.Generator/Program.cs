@@ -6,7 +6,8 @@ const string Usage = """
     usage: dotnet run --project tests/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
       Runs PROGRAM, a build of aq (the executable or its .dll), and stores the files that it writes in tests/FormatExamples/NAME.
       The scenarios are single, cluster, restore, lease, retry, batch, import, value, index, layer, transfer, journal, journal-clusters,
-      give-up and vote. By default, all these run. The scenario processor needs a build of samples/ReplicatedCounter as PROGRAM.
+      projection, give-up and vote. By default, all these run.
+      The scenario processor needs a build of samples/ReplicatedCounter as PROGRAM.
     """;
 
 Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
@@ -24,6 +25,7 @@ Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
     ["transfer"] = TransferScenario.RunAsync,
     ["journal"] = JournalScenario.RunAsync,
     ["journal-clusters"] = JournalClusterScenario.RunAsync,
+    ["projection"] = ProjectionScenario.RunAsync,
     ["give-up"] = GiveUpScenario.RunAsync,
     ["vote"] = VoteScenario.RunAsync,
     [ProcessorScenario.Name] = ProcessorScenario.RunAsync,

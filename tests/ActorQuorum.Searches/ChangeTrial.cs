@@ -6,7 +6,7 @@ namespace ActorQuorum.Searches;
 /// <summary>
 /// Tries the standard searches on bugs that nobody chose. They first run without a change, and note where each would make a difference.
 /// Each search then gets all changes that are not found yet, because most of those are harmless. If it fails, it gets each half of them.
-/// A change counts as found only if a search fails with that change alone.
+/// A change counts as found only if a search fails with that change alone. One change can hide another, which lowers the result.
 /// </summary>
 internal sealed class ChangeTrial(int seed, int count)
 {
@@ -70,7 +70,12 @@ internal sealed class ChangeTrial(int seed, int count)
         }
 
         // An earlier change may have damaged the process, or the machine may have been busy.
-        if ((await process.RunAsync(changes: [], search, limit)).Failure is not null) process.Dispose();
+        if ((await process.RunAsync(changes: [], search, limit)).Failure is not null)
+        {
+            process.Dispose();
+            if ((await process.RunAsync(changes: [], search, limit)).Failure is not null) return;
+        }
+
         if ((await process.RunAsync(changes, search, limit)).Failure is null) return;
         if (_found.TryAdd(changes[0], $"found by {search.Name}: {failure}")) Console.WriteLine($"{search.Name} finds change {changes[0]}");
     }

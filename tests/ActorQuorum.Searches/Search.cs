@@ -9,8 +9,6 @@ using ActorQuorum.Proofs.JournalClusters;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Proofs.Pressure;
 using ActorQuorum.Proofs.SickMinorities;
-using ActorQuorum.Searches.Models;
-using ActorQuorum.Searches.Releases;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Searches;
@@ -48,9 +46,10 @@ internal sealed record Search(string Kind, string Name, Action Run)
         ("journal", 48, seed => new JournalSearch().The_journal_equals_its_model((int)seed).GetAwaiter().GetResult()),
         ("losses", 6, seed => new JournalLossSearch().Lost_keys_and_wrong_files_give_no_wrong_state((int)seed).GetAwaiter().GetResult()),
         ("restores", 8, seed => new JournalRestoreSearch().A_restore_loses_only_what_its_backup_lacks((int)seed).GetAwaiter().GetResult()),
-        ("locks", 8, LockSearch.Run),
-        ("session", 16, seed => new SessionSearch(seed).Run()),
-        ("release", 12, seed => new ReleaseSearch((int)seed).Run()),
+        .. from type in typeof(Search).Assembly.GetTypes()
+           from method in type.GetMethods()
+           from kind in method.GetCustomAttributes<SearchKindAttribute>()
+           select (kind.Name, kind.Seeds, method.CreateDelegate<Action<ulong>>()),
     ];
 
     /// <summary>The searches whose reach is measured, and which run on the random changes.</summary>

@@ -48,8 +48,6 @@ public sealed class QuorumLock : IAsyncDisposable
 
     internal ByteString Key => _key;
 
-    internal RenewedLease Lease => _session.Lease;
-
     internal long LeaseId => _session.Lease.Id;
 
     internal long LostAt => _session.Lease.Deadlines.Lost;

@@ -37,7 +37,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     /// <inheritdoc cref="IStoreGateway.Term"/>
     internal long Term => _store.Term;
 
-    internal LockSession? CurrentSession => Volatile.Read(ref _session) is { IsCompletedSuccessfully: true } begun ? begun.Result : null;
+    private LockSession? CurrentSession => Volatile.Read(ref _session) is { IsCompletedSuccessfully: true } begun ? begun.Result : null;
 
     internal LockTaker Taker { get; }
 
@@ -147,7 +147,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     }
 
     /// <summary>Returns the current session, or starts a new one if it was closed or its lease was lost.</summary>
-    private Task<LockSession> GetSessionAsync()
+    internal Task<LockSession> GetSessionAsync()
     {
         lock (_gate)
         {

@@ -5,6 +5,7 @@ using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;
@@ -26,9 +27,8 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
 
     private readonly StopSignals _signals = new();
     private readonly QuorumLocks _locks = new(client.Store(), options);
-    private QuorumLock? _held;
 
-    public RenewedLease Lease => _held!.Lease;
+    public RenewedLease Lease { get; private set; } = null!;
 
     /// <summary>Where the reason for a long wait is read.</summary>
     public QuorumStore Holders { get; init; } = client.Store();
@@ -38,22 +38,23 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
     public async Task<RangeResponse?> AcquireAsync(Keyspace keys, string name, TimeSpan limit)
     {
         using var waitEnded = new CancellationTokenSource();
-
-        // Not awaited, because the node that ExplainAsync queries may hang.
-        _ = ExplainAsync(keys, name, waitEnded.Token);
         try
         {
-            _held = await _locks.Taker.AcquireAsync(name, keys.ToStoredKey(name), LockSharing.None, limit, _signals.Requested)
-                ?? throw new CommandFailedException(ExitCode.Failed, $"another client holds {subject}");
+            Lease = (await _locks.GetSessionAsync().WaitAsync(_signals.Requested)).Lease;
+
+            // Not awaited, because the node that ExplainAsync queries may hang.
+            _ = ExplainAsync(keys, name, waitEnded.Token);
+            var held = await WaitAsync(name, keys.ToStoredKey(name), limit);
             await waitEnded.CancelAsync();
-            _held.Lost.Register(LoseKey);
-            var (answer, _) = await client.Store().RangeAsync(new RangeRequest { Key = _held.Key }, _signals.Requested);
+            held.Lost.Register(LoseKey);
+            var (answer, _) = await client.Store().RangeAsync(new RangeRequest { Key = held.Key }, _signals.Requested);
             if (answer.Kvs.Count == 0) LoseKey();
             return Lease.IsValid ? answer : throw CreateLostException();
         }
         catch (OperationCanceledException)
         {
-            return null;
+            if (_signals.Requested.IsCancellationRequested) return null;
+            throw Lease.IsValid ? new CommandFailedException(ExitCode.Failed, $"another client holds {subject}") : CreateLostException();
         }
         catch (QuorumException e)
         {
@@ -76,6 +77,25 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
 
     public CommandFailedException CreateLostException() => new(ExitCode.Failed, $"lost {subject}: {Lease.Reason}");
 
+    /// <summary>Waits through outages, for as long as the lease lasts.</summary>
+    private async Task<QuorumLock> WaitAsync(string name, ByteString storedName, TimeSpan limit)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(_signals.Requested, Lease.Lost);
+        stop.CancelAfter(limit);
+        var pauses = Backoff.Quick();
+        while (true)
+        {
+            try
+            {
+                return (await _locks.Taker.AcquireAsync(name, storedName, LockSharing.None, Timeout.InfiniteTimeSpan, stop.Token))!;
+            }
+            catch (QuorumException e) when (e.IsTemporary)
+            {
+                await pauses.PauseAsync(stop.Token);
+            }
+        }
+    }
+
     /// <summary>The command's supervisor follows only the lease.</summary>
     private void LoseKey()
     {
@@ -89,7 +109,7 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
         try
         {
             var (holder, _, _) = await new CandidateSearch(Holders).FindFirstAsync(keys.ToStoredKey(name), waitEnded);
-            if (waitEnded.IsCancellationRequested || holder is null || holder.Lease == _locks.CurrentSession?.Lease.Id) return;
+            if (waitEnded.IsCancellationRequested || holder is null || holder.Lease == Lease.Id) return;
             var value = holder.Value.IsEmpty ? "" : $" ({PairTable.Text(holder.Value, MaxHolderLength)})";
             ErrorLine.Write($"waiting for {subject}, held by {keys.ToDisplayKey(holder.Key).ToStringUtf8()}{value}");
         }

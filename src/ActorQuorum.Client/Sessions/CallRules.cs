@@ -37,7 +37,7 @@ internal readonly record struct CallRules(Repetition Repetition, Deadline Deadli
     /// <summary>Whether the leader answers the call sooner than a follower.</summary>
     public bool NeedsLeader { get; init; }
 
-    /// <summary>Whether the method needs a feature level. A server without it proves that no attempt has had an effect.</summary>
+    /// <summary>Whether the method needs a feature level. A cluster below it proves that no attempt has had an effect.</summary>
     public bool IsNewMethod { get; init; }
 
     /// <summary>Whether the answer is an encoded response of etcd's API.</summary>

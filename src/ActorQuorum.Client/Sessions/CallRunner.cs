@@ -110,7 +110,14 @@ internal sealed class CallRunner(Session session)
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, Func<Task>? renumber, CancellationToken cancellationToken)
     {
         var failover = new Failover(rules with { First = rules.First ?? session.Responsive }, session, Scheduler.Time);
-        return RunAsync(failover, endpoint => AttemptAsync(endpoint, start, rules, cancellationToken), renumber, cancellationToken);
+        return RunAsync(failover, Attempt, renumber, cancellationToken);
+
+        Task<T> Attempt(Endpoint endpoint)
+        {
+            var attempt = AttemptAsync(endpoint, start, rules, cancellationToken);
+            rules = rules with { First = null };
+            return attempt;
+        }
     }
 
     private async Task<T> RunAsync<T>(
@@ -167,7 +174,8 @@ internal sealed class CallRunner(Session session)
         session.Current = endpoint;
         try
         {
-            await session.AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
+            // An attempt that has begun must not count as unsent.
+            if (rules.First is null) await session.AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
             var answer = await (rules.Supervision == Supervision.None
                 ? endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken)
                 : new SupervisedAttempt<T>(session, endpoint, start, rules).RunAsync(cancellationToken)).AnyContext();

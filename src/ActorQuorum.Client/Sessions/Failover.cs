@@ -158,7 +158,10 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     {
         // The cluster has forgotten whether an earlier attempt took effect.
         { Code: ErrorCode.SessionExpired } => new(CallFailure.AnswerLost, failure.Message, failure) { Address = failure.Address },
-        { LacksMethod: true } when rules.IsNewMethod => CallFailedException.UpgradeNeeded(),
+
+        // A proxy without its route also lacks the method, but that says nothing about an earlier attempt.
+        { LacksMethod: true } when rules.IsNewMethod && (Unanswered is null || failure.Code == ErrorCode.NeedsUpgrade) =>
+            CallFailedException.UpgradeNeeded(),
         { IsFromStateMachine: true } or { Code: ErrorCode.TookEffect } => failure,
         _ => null,
     };

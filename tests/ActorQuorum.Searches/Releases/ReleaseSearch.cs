@@ -16,7 +16,10 @@ internal sealed class ReleaseSearch(int seed)
     private readonly Func<string, long, byte[], string> _released = ReleasedCode.CreateStore();
     private readonly Func<string, long, byte[], string> _current = ComparedStore.Create();
 
-    public void Run()
+    [SearchKind("release", seeds: 12)]
+    public static void Run(ulong seed) => new ReleaseSearch((int)seed).Run();
+
+    private void Run()
     {
         var log = DrawLog();
         var level = _random.OneIn(2) ? Release.Last.Level : 1;

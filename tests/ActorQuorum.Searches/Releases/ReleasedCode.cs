@@ -24,9 +24,7 @@ internal sealed class ReleasedCode(string folder) : AssemblyLoadContext
         (Func<string, long, byte[], string>)s_store.Value.GetMethod(nameof(ComparedStore.Create))!.Invoke(null, null)!;
 
     protected override Assembly? Load(AssemblyName assemblyName) =>
-        assemblyName.Name!.StartsWith("ActorQuorum", StringComparison.Ordinal)
-            ? LoadFromAssemblyPath(Path.Combine(folder, $"{assemblyName.Name}.dll"))
-            : null;
+        Path.Combine(folder, $"{assemblyName.Name}.dll") is var path && File.Exists(path) ? LoadFromAssemblyPath(path) : null;
 
     /// <summary>Types move between namespaces, so the file gets all those of the release in place of its own list.</summary>
     private Type Compile()

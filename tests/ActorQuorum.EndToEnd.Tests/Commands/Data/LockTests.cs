@@ -59,6 +59,7 @@ public sealed class LockTests(OneNode server) : IClassFixture<OneNode>
     {
         await using var holder = Lock("free");
         await holder.WaitForOutputAsync("free/");
+        holder.Output.ShouldMatch(@"^free/[0-9a-f]+(\s|$)");
         var late = await CliProcess.RunAsync(Lock("free", "--wait", "300ms", "--", "true"));
         (late.ExitCode, late.Errors).ShouldBe((1, "aq: another client holds the lock free"));
         await using var second = Lock("free", "--", "true");

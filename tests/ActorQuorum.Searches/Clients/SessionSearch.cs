@@ -12,7 +12,7 @@ using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.Tests.Searches;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.Models;
+namespace ActorQuorum.Searches.Clients;
 
 /// <summary>One trouble at a time, at a random moment. The manual then says exactly how a call ends, and by when.</summary>
 internal sealed class SessionSearch
@@ -23,8 +23,9 @@ internal sealed class SessionSearch
     private readonly SimulatedProgram _program;
     private readonly QuorumClient _client;
     private int _keys;
+    private string? _removedAddress;
 
-    public SessionSearch(ulong seed)
+    private SessionSearch(ulong seed)
     {
         _cluster = new(3, seed, node => node with { Limits = node.Limits with { WriteSessionTime = TimeSpan.FromSeconds(2) } });
         _entrance = new(_cluster, Random.OneIn(2) ? EntranceKind.Direct : (EntranceKind)Random.Next(4));
@@ -39,12 +40,16 @@ internal sealed class SessionSearch
 
     private Random Random => _cluster.Random;
 
-    public void Run()
+    [SearchKind("session", seeds: 16)]
+    public static void Run(ulong seed) => new SessionSearch(seed).Run();
+
+    private void Run()
     {
         for (var step = 0; step < 8; step++)
         {
             RequireService();
-            Random.Pick<Action>(LoseAnswer, LoseAnswer, StopAll, GiveUp, Refuse, StallApplying, ChangeLeader, Expire, OutlastLeaders)();
+            Random.Pick<Action>(
+                LoseAnswer, LoseAnswer, LoseAddress, StopAll, GiveUp, Refuse, StallApplying, ChangeLeader, Expire, OutlastLeaders)();
         }
 
         RequireService();
@@ -54,7 +59,11 @@ internal sealed class SessionSearch
     private static QuorumError? GetError(Task call) => call.Exception?.InnerException.ShouldBeOfType<QuorumException>().Error;
 
     private QuorumClientOptions ReadOptions() =>
-        _entrance.Options with { User = _users.Name, Password = _users.Password, ReadAgain = ReadOptions };
+        _entrance.Options with
+        {
+            User = _users.Name, Password = _users.Password, ReadAgain = ReadOptions,
+            Endpoints = [.. _entrance.Options.Endpoints.Where(address => address != _removedAddress)],
+        };
 
     private QuorumClient Connect() => _program.Run(async _ => _entrance.Connect(_program.Link, () => _program.Process, ReadOptions()));
 
@@ -90,6 +99,21 @@ internal sealed class SessionSearch
         if (!Random.OneIn(3)) _program.Link.CutUntil = _cluster.Now + outage;
         End(put, 10).ShouldBeOneOf(null, outage.TotalSeconds < 1 ? null : QuorumError.OutcomeUnknown);
         ReadVersion().ShouldBe(1);
+    }
+
+    /// <summary>A streamed write stays in doubt if its address leaves the settings.</summary>
+    private void LoseAddress()
+    {
+        for (var rounds = 20 + Random.Next(20); rounds > 0; rounds--)
+        {
+            End(Task.WhenAll(BeginPut(), BeginPut()), 0.1).ShouldBeNull();
+            Wait(0.05);
+        }
+
+        Wait(0.8);
+        _removedAddress = $"{_cluster.RunUntilLeader().Name}:2379";
+        LoseAnswer();
+        _removedAddress = null;
     }
 
     private void StopAll()

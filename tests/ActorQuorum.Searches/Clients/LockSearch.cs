@@ -5,7 +5,7 @@ using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.Tests.Searches;
 
-namespace ActorQuorum.Searches.Models;
+namespace ActorQuorum.Searches.Clients;
 
 /// <summary>
 /// Callers and an operator take turns on one lock. Shortly after each step, the holders, the waiters and the keys must be those of a plain
@@ -32,6 +32,7 @@ internal sealed class LockSearch
 
     private Random Random => _program.Random;
 
+    [SearchKind("locks", seeds: 8)]
     public static void Run(ulong seed)
     {
         var cluster = new SimulatedCluster(1, seed);

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Stores;
 
-namespace ActorQuorum.Searches.Models;
+namespace ActorQuorum.Searches.Clients;
 
 internal enum RequestFault
 {
