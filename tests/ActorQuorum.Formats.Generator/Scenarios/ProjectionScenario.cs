@@ -13,7 +13,7 @@ internal static class ProjectionScenario
         await workspace.StartAsync(1);
         await workspace.RunAsync("put", "app/counter", "1", "--endpoints", Ports.Client(1));
         await AppendAsync((byte)'z');
-        await RunAsync("projections", "view", "--from", "end");
+        await RunAsync("projections", "view", "--from", "end", "--yes");
         foreach (var id in "ab"u8.ToArray())
         {
             await AppendAsync(id);

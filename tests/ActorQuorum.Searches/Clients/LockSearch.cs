@@ -1,6 +1,5 @@
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.Tests.Searches;
@@ -103,6 +102,10 @@ internal sealed class LockSearch
         caller.Request = caller.IsReader
             ? caller.Owner.TryAcquireReadAsync(Name, wait, caller.Patience.Token)
             : caller.Owner.TryAcquireSemaphoreAsync(Name, places, wait, caller.Patience.Token);
+
+        // Data that arrives during a try is no rival.
+        await WaitAsync(0.001 * Random.Next(2));
+        if (Random.OneIn(3)) await _store.PutAsync($"{Name}/passing", "");
         if (Random.OneIn(8))
         {
             await WaitAsync(0.001 * Random.Next(6));
@@ -110,6 +113,7 @@ internal sealed class LockSearch
         }
 
         await WaitAsync(_gateway.Fault is null ? 0.2 : FaultyGateway.RequestTime.TotalSeconds + 3);
+        await _store.DeleteAsync($"{Name}/passing");
         if (caller.Request.IsCanceled) await WaitAsync(5);
         if (isTry || caller.Patience.IsCancellationRequested) caller.Request.IsCompleted.ShouldBeTrue();
         if (caller.Request.IsCanceled) caller.Patience.IsCancellationRequested.ShouldBeTrue();

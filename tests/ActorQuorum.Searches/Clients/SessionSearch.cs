@@ -6,7 +6,6 @@ using ActorQuorum.Locks;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.Tests.Searches;
@@ -49,7 +48,8 @@ internal sealed class SessionSearch
         {
             RequireService();
             Random.Pick<Action>(
-                LoseAnswer, LoseAnswer, LoseAddress, StopAll, GiveUp, Refuse, StallApplying, ChangeLeader, Expire, OutlastLeaders)();
+                LoseAnswer, LoseRefusal, LoseAnswer, LoseAddress, StopAll, GiveUp, Refuse,
+                StallApplying, ChangeLeader, Expire, OutlastLeaders)();
         }
 
         RequireService();
@@ -114,6 +114,18 @@ internal sealed class SessionSearch
         _removedAddress = $"{_cluster.RunUntilLeader().Name}:2379";
         LoseAnswer();
         _removedAddress = null;
+    }
+
+    /// <summary>The retry of a refused write gets that refusal, and does not go on until its deadline.</summary>
+    private void LoseRefusal()
+    {
+        var former = _cluster.RunUntilLeader();
+        _cluster.Pause(former, TimeSpan.FromSeconds(1));
+        var put = Begin(() => _client.Store.PutAsync("leased", "", lease: 404));
+        Wait(Random.NextDouble() / 5);
+        _cluster.Crash(former);
+        _cluster.Restart(former);
+        End(put, 6).ShouldBe(QuorumError.Refused);
     }
 
     private void StopAll()

@@ -1,5 +1,6 @@
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
+using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Tests.Common;
 using Grpc.Core;
 using Grpc.Net.Client;
