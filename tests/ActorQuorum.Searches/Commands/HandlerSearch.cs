@@ -1,0 +1,109 @@
+using ActorQuorum.Processors;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.Tests.Searches;
+
+namespace ActorQuorum.Searches.Commands;
+
+/// <summary>A handler works on the store and on a dictionary. It ends at a stated limit, just past it, or with a mistake.</summary>
+internal sealed class HandlerSearch(Random random)
+{
+    private static readonly byte[] s_zeros = new byte[ProcessorTransaction.WriteLimitBytes + 1];
+
+    private SortedDictionary<string, string> _keys = new(StringComparer.Ordinal);
+    private ProcessorTransaction _last = null!;
+    private int _operations;
+    private int _writtenBytes;
+    private int _reports;
+    private string? _error;
+
+    [SearchKind("handlers", seeds: 3)]
+    public static void Run(ulong seed) => new HandlerSearch(new((int)seed)).Run();
+
+    private void Run()
+    {
+        var store = new KeyValueStore(processors: Drive.Register(Handle, () => _reports++)).Load();
+        for (var step = 0; step < 150; step++)
+        {
+            var before = new SortedDictionary<string, string>(_keys, StringComparer.Ordinal);
+            var revision = store.Revision;
+            _operations = _writtenBytes = _reports = 0;
+            _error = null;
+            var result = store.Apply(1, ProcessFields.Encode("p", default));
+
+            result.IsSuccess.ShouldBe(_error is null, result.Error);
+            result.Error?.ShouldContain(_error!);
+            result.Error?.Length.ShouldBeLessThan(1100);
+            _reports.ShouldBe(_error == "failed" ? 1 : 0);
+            if (_error is not null) _keys = before;
+            StoredText.ReadContent(store).ShouldBe(_keys, ignoreOrder: true);
+            store.Revision.ShouldBe(_keys.SequenceEqual(before) ? revision : revision + 1);
+            Should.Throw<InvalidOperationException>(() => _last.Get("a"));
+            ProcessorRun.ThrowIfInHandler();
+        }
+
+        Should.Throw<MissingProcessorException>(() => store.Apply(1, ProcessFields.Encode("other", default)));
+    }
+
+    private Bytes Handle(ProcessorTransaction store, Bytes payload)
+    {
+        _last = store;
+        for (var left = random.Next(8); left > 0; left--) Operate(store, random.Pick("a", "b", "c"));
+        var excess = random.Next(2);
+        try
+        {
+            switch (random.Next(12))
+            {
+                case 0:
+                    _error = excess > 0 ? "reads and writes" : null;
+                    for (; _operations < ProcessorTransaction.OperationLimit + excess; _operations++) store.Get("z");
+                    break;
+                case 1:
+                    _error = excess > 0 ? "MiB written" : null;
+                    store.Put("z", new(s_zeros.AsMemory(0, ProcessorTransaction.WriteLimitBytes - _writtenBytes - 2 + excess)));
+                    store.Delete("z");
+                    break;
+                case 2:
+                    _error = excess > 0 ? "a result over" : null;
+                    return new(s_zeros.AsMemory(0, ProcessorTransaction.ResultLimitBytes + excess));
+                case 3:
+                    _error = "failed";
+                    random.Pick<Action>(ProcessorRun.ThrowIfInHandler, () => store.Put("", ""), () => store.Range(StoreRange.All, 0))();
+                    break;
+            }
+        }
+        catch (ProcessorException) when (random.OneIn(2))
+        {
+            return random.OneIn(2) ? payload : throw new InvalidOperationException("The handler hides the limit.");
+        }
+
+        if (_error is not null || !random.OneIn(8)) return payload;
+        _error = "no thanks";
+        throw new ProcessorException(_error + new string('!', random.Next(2000)));
+    }
+
+    private void Operate(ProcessorTransaction store, string key)
+    {
+        _operations++;
+        switch (random.Next(6))
+        {
+            case 0: (store.Get(key)?.ToString()).ShouldBe(_keys.GetValueOrDefault(key)); break;
+            case 1: store.Count(StoreRange.All).ShouldBe(_keys.Count); break;
+            case 2:
+                store.Range(StoreRange.All, 2).Select(pair => $"{pair}").ShouldBe(_keys.Take(2).Select(pair => $"{pair}"));
+                _operations += Math.Min(2, _keys.Count);
+                break;
+            case 3:
+                if (_keys.ContainsKey(key)) _writtenBytes += key.Length;
+                store.Delete(key).ShouldBe(_keys.Remove(key));
+                break;
+            default:
+                _keys[key] = $"{store.Revision}.{_operations}";
+                _writtenBytes += key.Length + _keys[key].Length;
+                store.Put(key, _keys[key]);
+                break;
+        }
+    }
+}

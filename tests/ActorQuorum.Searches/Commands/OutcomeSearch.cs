@@ -1,0 +1,118 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Processors;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Views;
+using ActorQuorum.Stores;
+using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Values;
+using Google.Protobuf;
+
+namespace ActorQuorum.Searches.Commands;
+
+/// <summary>
+/// Handlers run on a draft, and their outcomes reach a store in parts. Meanwhile commands are repeated, denied or cut off. Each result
+/// must be that of a store which runs the answered commands itself, one by one.
+/// </summary>
+internal sealed class OutcomeSearch(Random random)
+{
+    private static readonly ProcessorSet s_handlers = Drive.Register(Handle);
+
+    private readonly ValueRig _rig = IndexRig.Create();
+    private readonly KeyValueStore _plain = new KeyValueStore(processors: s_handlers).Load();
+    private readonly List<ReadOnlyMemory<byte>> _sent = [];
+
+    [SearchKind("outcomes", seeds: 4)]
+    public static void Run(ulong seed) => new OutcomeSearch(new((int)seed)).Run();
+
+    /// <summary>A small letter puts its key, and a capital deletes it.</summary>
+    private static Bytes Handle(ProcessorTransaction store, Bytes payload)
+    {
+        var seen = $"{store.Revision} {store.Count(StoreRange.All)} {string.Concat(store.Range(StoreRange.All))}";
+        foreach (var letter in $"{payload}")
+        {
+            if (letter == '!') throw new ProcessorException(seen);
+            if (char.IsLower(letter)) store.Put($"{letter}", $"{store.Revision}");
+            else store.Delete($"{char.ToLowerInvariant(letter)}");
+        }
+
+        return seen;
+    }
+
+    private void Run()
+    {
+        foreach (var command in Drive.EnableAuth()) Apply(command);
+        for (var step = 0; step < 300; step++)
+        {
+            var isFull = random.OneIn(10);
+            Apply(Drive.NoSpace(isFull));
+            if (step > 150 && random.OneIn(15)) _rig.Flush();
+            var batch = Evaluate();
+            var parts = OutcomeParts.Encode(batch, random.Pick(20, 100, 10_000));
+            var count = random.OneIn(5) ? random.Next(parts.Count) : parts.Count;
+            for (var i = 0; i < count; i++)
+            {
+                (OutcomeParts.Is(parts[i].Span), ProcessFields.Is(parts[i].Span)).ShouldBe((true, false));
+                _rig.Apply(parts[i])!.Error.ShouldBeNull();
+                _rig.Store.Outcomes.Parts.IsOpenAt(_rig.Index).ShouldBe(i < parts.Count - 1);
+                _rig.Store.Outcomes.Parts.IsOpenAt(_rig.Index - i - 1).ShouldBeFalse();
+                _rig.Store.Outcomes.Results.Length.ShouldBe(i < parts.Count - 1 ? 0 : batch.Outcomes.Count);
+            }
+
+            if (count == parts.Count) CheckResults(batch);
+            _rig.Digest.ShouldBe(ContentDigest.Compute(_plain.View));
+        }
+    }
+
+    private void Apply(ReadOnlyMemory<byte> command) => _rig.Apply(command).ShouldEqual(_plain.Apply(_rig.Index, command));
+
+    private ReadOnlyMemory<byte> DrawCommand()
+    {
+        if (_sent.Count > 3 && random.OneIn(6)) return _sent[^random.Next(1, 4)];
+        var caller = random.OneIn(10) ? default : _plain.View.Auth.Users[random.OneIn(10) ? "ann" : "root"].ToCaller();
+        var command = Drive.Process(new(random.GetItems<char>("abcdabcdABCDABCD!", random.Next(4))), caller);
+        _sent.Add(random.OneIn(3) ? command : WriteEnvelope.AddNumber(command.Span, new(1, _sent.Count, 0, 0) { IsFromNode = true }));
+        return _sent[^1];
+    }
+
+    /// <summary>A follower checks the leader. It must notice each difference, and then go on from the leader's writes.</summary>
+    private OutcomeBatch Evaluate()
+    {
+        var view = _rig.Store.View;
+        var leader = new ProcessorDraft(view.Index, view.Revision, s_handlers);
+        var fault = "";
+        var follower = new ProcessorDraft(view.Index, view.Revision, Drive.Register((store, payload) =>
+        {
+            if (fault == "error") throw new ProcessorException("other");
+            var result = Handle(store, payload);
+            if (fault == "write") store.Put("other", "");
+            return fault == "result" ? "other" : result;
+        }));
+        var batch = new OutcomeBatch();
+        foreach (var command in random.Few(5, DrawCommand).Append(DrawCommand()))
+        {
+            var fields = ProcessFields.Of(command);
+            var outcome = random.OneIn(10) ? new() { Source = OutcomeSource.Store } : leader.Evaluate(fields, 1);
+            fault = outcome.Code == 0 ? random.Pick("", "", "error", "write", "result") : random.Pick("", "error");
+            if (outcome.Source == OutcomeSource.Store || random.OneIn(5)) follower.Adopt(outcome);
+            else follower.Compare(fields, 1, outcome).ShouldBe(fault == "");
+            outcome.Command = ByteString.CopyFrom(command.Span);
+            batch.Outcomes.Add(outcome);
+        }
+
+        return batch;
+    }
+
+    private void CheckResults(OutcomeBatch batch)
+    {
+        var isDraftWrong = false;
+        foreach (var (outcome, result) in batch.Outcomes.Zip(_rig.Store.Outcomes.Results))
+        {
+            var before = _plain.Revision;
+            if (result is null) (isDraftWrong || outcome.Source == OutcomeSource.Store).ShouldBeTrue("a command has no result");
+            else result.ShouldEqual(_plain.Apply(_rig.Index, outcome.Command.Memory));
+            isDraftWrong |= outcome.Writes.Count > 0 && _plain.Revision == before;
+        }
+    }
+}
