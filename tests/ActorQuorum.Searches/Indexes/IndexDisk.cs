@@ -1,0 +1,191 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.StateMachine;
+using ActorQuorum.Tests.Values;
+
+namespace ActorQuorum.Searches.Indexes;
+
+/// <summary>A store with random limits, and its background work. A step of a merge can stay open while other things happen.</summary>
+internal sealed class IndexDisk
+{
+    private readonly Random _random;
+    private (MergeStep Step, ValueMover Mover)? _running;
+
+    public IndexDisk(Random random, int level, bool hasCache = true)
+    {
+        _random = random;
+        Rig = new(new()
+        {
+            BatchBytes = random.Pick(1000, 50_000),
+            FileBytes = random.Pick(16_000, 60_000, 1_000_000),
+            BlockBytes = random.Pick(128, 256, 1024),
+            IndexMemoryBytes = random.Pick(2000, 60_000, 400_000),
+            CacheBytes = hasCache ? random.Pick(0, 20_000, 4 << 20) : 0,
+        });
+        var empty = new KeyValueStore();
+        empty.RaiseLevel(1, level);
+        Install(Rig.Store, StateStream.Of(empty));
+    }
+
+    public ValueRig Rig { get; }
+
+    public KeyIndexRoot Index => Rig.Store.View.Index;
+
+    /// <summary>Old views do not pin value files, so those must stay while the search reads one.</summary>
+    public bool KeepsValueFiles { get; set; }
+
+    private ValueFiles Files => Rig.Values.Files;
+
+    private MergePlanner Planner => new(Index, Rig.Values) { IsBounded = Rig.Store.Level >= FeatureLevel.BoundedSteps };
+
+    public static void Install(KeyValueStore store, StateStream state)
+    {
+        var restore = store.BeginRestore(store.View);
+        restore.Read(state);
+        restore.Install();
+        restore.Release();
+        store.Announce();
+    }
+
+    /// <summary>A snapshot does not replace one of the same entry.</summary>
+    public void AddEntry() => Rig.Apply(LeaseRequests.Revoke(999));
+
+    public SnapshotFile Flush()
+    {
+        AddEntry();
+        Rig.Store.Files.SealIndex();
+        var snapshot = Rig.TakeSnapshot();
+        Rig.Publish();
+        (Index.UnwrittenBytes, Index.WaitingBytes, Index.Older.MemoryBytes, Index.TreeBytes.Sum).ShouldBe((0, 0, 0, 0));
+        var unused = Files.Indexes.Where(file => !Rig.Snapshots.RefersTo(file.Number) && file.State != ValueFileState.Open);
+        var retired = Files.All.Where(file => file.State == ValueFileState.Retired && !KeepsValueFiles);
+        foreach (var file in unused.Concat(retired).Where(file => !file.HasReaders).ToList()) Files.Delete(file);
+        return snapshot;
+    }
+
+    public void Restart()
+    {
+        Flush();
+        var before = Describe();
+        _running = null;
+        Rig.Restart();
+        Describe().ShouldBe(before);
+
+        object Describe() => (Index.Sizes, Index.MeasuredAt, Rig.Store.Level, string.Join(' ', Planner.Unfinished));
+    }
+
+    /// <summary>Merges for a while, sometimes on a disk that is almost full.</summary>
+    public void Merge()
+    {
+        for (var turns = _random.Next(1, 10); turns > 0; turns--)
+        {
+            if (_running is null)
+            {
+                var choice = _random.OneIn(6) ? Planner.ChooseSweep(out _) : Planner.ChooseRoutine() ?? Planner.ChooseAtRest();
+                if (choice is null) return;
+                Begin(choice.Value, _ => _random.OneIn(3));
+            }
+
+            if (_random.OneIn(10)) AdvanceOnFullDisk();
+            else Advance(_random.Pick(1, 2000, 100_000));
+        }
+    }
+
+    /// <summary>Merges all layers into one, and empties all value files.</summary>
+    public void Sweep()
+    {
+        StopMerge();
+        Flush();
+        Rig.Values.Writer.Seal();
+        var emptied = Files.All.ToHashSet();
+        var isFinal = false;
+        for (var steps = 0; !isFinal || Planner.Unfinished.Any(); steps++)
+        {
+            steps.ShouldBeLessThan(50_000, "a sweep must end");
+            Begin((isFinal ? Planner.ChooseRoutine() : Planner.ChooseSweep(out isFinal)).ShouldNotBeNull(), emptied.Contains);
+            while (_running is not null) Advance(5000);
+        }
+
+        Index.Older.All.Length.ShouldBe(1);
+        Planner.ChooseRoutine().ShouldBeNull();
+        CheckNothingLeaks();
+        Files.All.Intersect(emptied).ShouldBeEmpty();
+    }
+
+    public void StopMerge()
+    {
+        _running?.Step.Dispose();
+        _running?.Mover.Release();
+        _running = null;
+    }
+
+    public void CheckNothingLeaks()
+    {
+        StopMerge();
+        Rig.Values.New.WriteAll();
+        Rig.Values.Writer.Seal();
+        var listed = Flush().References!.Files;
+        Files.ListDirectory().Order().ShouldBe(listed.Order());
+        Files.All.Concat(Files.Indexes).Count(file => file.HasReaders || file.State != ValueFileState.Sealed).ShouldBe(0);
+        Files.All.Concat(Files.Indexes).Count(file => file.Writing is not null).ShouldBe(0);
+        (Rig.Values.UpkeepMemoryBytes, Rig.Memory.TakenBytes).ShouldBe((0, 0));
+        Index.Older.FindDamaged().ShouldBeNull();
+    }
+
+    private void Begin(MergeChoice choice, Func<ValueFile, bool> isEmptied)
+    {
+        var mover = new ValueMover(Rig.Values) { Emptied = Files.All.Where(isEmptied).Select(file => file.Number).ToHashSet() };
+        _running = (new(Rig.Values, Index.Older, choice, Index.Horizon) { IsBounded = Planner.IsBounded, Values = mover }, mover);
+    }
+
+    private void AdvanceOnFullDisk()
+    {
+        var capacityBytes = Rig.Disk.CapacityBytes;
+        Rig.Disk.CapacityBytes = Rig.Disk.UsedBytes + _random.Next(5000);
+        try
+        {
+            Advance(100_000);
+        }
+        catch (DiskFullException)
+        {
+            Files.Indexes.Count(file => file.State == ValueFileState.Open).ShouldBe(0, "a failed step must give its room back");
+            StopMerge();
+        }
+
+        Rig.Disk.CapacityBytes = capacityBytes;
+    }
+
+    private void Advance(int budgetBytes)
+    {
+        var (step, mover) = _running!.Value;
+        var spentBytes = step.Advance(budgetBytes);
+        if (step.Outputs is not { } outputs)
+        {
+            spentBytes.ShouldBeGreaterThanOrEqualTo(budgetBytes);
+            return;
+        }
+
+        var written = new RunSet(outputs).Files.Except(new RunSet(step.Inputs).Files).ToList();
+        if (step.IsBounded) written.Count.ShouldBeLessThanOrEqualTo(1);
+        foreach (var file in written)
+            file.Summary.SizeBytes.ShouldBeLessThan((2 * step.FileBytes) + (12 * file.Summary.LargestBlockBytes));
+        var notices = 0;
+        Rig.Store.Files.IndexChanges.Add(step, () => notices++);
+        Rig.Publish();
+        Rig.Publish();
+        (notices, step.IsDisposed).ShouldBe((1, true));
+        mover.OnPublished();
+        Files.All.Count(file => file.State == ValueFileState.Open && file.Writing is null).ShouldBe(0);
+        mover.Release();
+        _running = null;
+    }
+}

@@ -1,0 +1,134 @@
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.StateMachine;
+
+namespace ActorQuorum.Searches.Indexes;
+
+/// <summary>Background work on index files changes no answer, reports true sizes, and frees all garbage in the end.</summary>
+internal sealed class LayerSearch(Random random, IndexDisk disk)
+{
+    private readonly Workload _work = new(random, disk.Rig);
+
+    [SearchKind("indexlayers", seeds: 40)]
+    public static void Run(ulong seed)
+    {
+        var random = new Random((int)seed);
+        new LayerSearch(random, new(random, random.Next(FeatureLevel.IndexFiles, FeatureLevel.Current + 1))).Explore();
+    }
+
+    /// <summary>Checks that a capture has the state of its beginning, whatever happens between its steps.</summary>
+    public static void Capture(KeyValueStore store, Workload work, Action meanwhile)
+    {
+        var expected = work.Model.ListReadable(work.Horizon).ToList();
+        var state = new StateStream();
+        using var capture = store.Files.Capture();
+        for (var steps = 1; capture.WriteNext(state, 1000); steps++)
+        {
+            state.WrittenBytes.ShouldBeLessThan(steps * 2200);
+            if (steps <= 3) meanwhile();
+        }
+
+        var copy = new KeyValueStore();
+        IndexDisk.Install(copy, state);
+        ModelReads.RequireSame(copy.View.Keys.Versions().Select(ModelVersion.Of), expected, "a capture");
+    }
+
+    private void Explore()
+    {
+        disk.Flush();
+        for (var round = 0; round < 16; round++)
+        {
+            Change();
+            if (random.OneIn(2)) random.Pick<Action>(disk.Restart, disk.StopMerge, ReadOldView, Measure, Seal)();
+            _work.Check(disk.Rig);
+        }
+
+        if (random.OneIn(2) && disk.Rig.Store.Level >= FeatureLevel.Appends) disk.Rig.Store.RaiseLevel(1, FeatureLevel.Current);
+        Sweep();
+        Empty();
+    }
+
+    private void Change()
+    {
+        for (var left = random.Next(1, 3); left > 0; left--) _work.Write();
+        if (random.OneIn(5)) _work.Compact();
+        if (random.OneIn(2)) disk.Flush();
+        if (random.OneIn(2)) disk.Merge();
+    }
+
+    private void Seal()
+    {
+        var before = disk.Index;
+        disk.Rig.Store.Files.SealIndex();
+        disk.Index.UnwrittenBytes.ShouldBe(before.UnwrittenBytes);
+        disk.Index.Older.MemoryBytes.ShouldBe(before.Older.MemoryBytes + before.TreeBytes.Keys);
+        disk.Index.WaitingBytes.ShouldBe(before.WaitingBytes);
+    }
+
+    private void ReadOldView()
+    {
+        var (index, compacted, revision) = (disk.Index, _work.Horizon.Highest, _work.Model.Revision);
+        using var pin = index.Older.Pin();
+        disk.KeepsValueFiles = true;
+        Capture(disk.Rig.Store, _work, Change);
+        _work.Reads.Check(index, compacted, revision);
+        disk.KeepsValueFiles = false;
+    }
+
+    private void Measure()
+    {
+        var stale = disk.Index;
+        var staleHistory = stale.MeasureHistory();
+        if (random.OneIn(2)) _work.Compact();
+        var sizes = disk.Rig.Measure();
+        disk.Index.MeasuredAt.ShouldBe(_work.Horizon.All);
+        if (stale.MeasuredAt != disk.Index.MeasuredAt && stale.Oldest != disk.Index.Oldest)
+        {
+            disk.Rig.Store.Files.IndexChanges.Add(index => index.SetMeasured(stale, staleHistory));
+            disk.Rig.Publish();
+            (disk.Index.Sizes, disk.Index.MeasuredAt).ShouldBe((sizes, _work.Horizon.All));
+        }
+
+        var history = _work.Model.ListReadable(_work.Horizon).Where(one => !one.IsJournal).Except(_work.Model.List(ModelRange.All));
+        sizes.History.Values.ShouldBe(_work.SumLargeValues(history));
+        var fresh = IndexRig.Create(segmentBytes: 1 << 20);
+        fresh.Import(StateStream.Of(disk.Rig.Store));
+        sizes.ShouldBe(fresh.Store.View.Index.Sizes);
+    }
+
+    private void Sweep()
+    {
+        Measure();
+        disk.Sweep();
+        var readable = _work.Model.ListReadable(_work.Horizon).ToList();
+        ModelReads.RequireSame(disk.Index.Versions().Select(ModelVersion.Of), readable, "the files after a sweep");
+        var valueBytes = _work.SumLargeValues(readable);
+        disk.Index.Older.Files.Sum(file => file.Summary.ValueFiles.Values.Sum(use => use.UsedBytes)).ShouldBe(valueBytes);
+        disk.Index.Older.All[0].Bytes.Values.ShouldBe(valueBytes);
+        (disk.Index.Older.FileBytes + valueBytes).ShouldBe(disk.Rig.FileBytes);
+        disk.Index.Older.UsedBytes.ShouldBe(disk.Index.Older.FileBytes);
+        _work.Check(disk.Rig);
+    }
+
+    private void Empty()
+    {
+        const int RoomBytes = 2000;
+        _work.Write();
+        _work.Clear();
+        disk.Rig.Measure().History.Sum.ShouldBe(0);
+        IndexUse.Of(disk.Index).HistoryBytes.ShouldBe(0);
+        var fileBytes = disk.Index.Older.FileBytes;
+        IndexUse.Of(disk.Index).GarbageBytes.ShouldBeInRange((fileBytes * 9 / 10) - RoomBytes, fileBytes);
+
+        // If the recent changes do not fit on the disk, the snapshot must write only what is left.
+        disk.Rig.Values.New.WriteAll();
+        if (disk.Index.UnwrittenBytes > RoomBytes) disk.Rig.Disk.CapacityBytes = disk.Rig.Disk.UsedBytes + RoomBytes;
+        disk.Restart();
+        disk.Rig.Disk.CapacityBytes = long.MaxValue;
+        Sweep();
+        IndexUse.Of(disk.Index).GarbageBytes.ShouldBe(0);
+    }
+}

@@ -1,0 +1,117 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.StateMachine;
+
+namespace ActorQuorum.Searches.Indexes;
+
+/// <summary>With the keys in memory, compactions and passes over the value files free all garbage, and nothing else.</summary>
+internal sealed class ReclaimSearch(Random random, IndexDisk disk)
+{
+    private readonly Workload _work = new(random, disk.Rig);
+
+    private ValueStore Values => disk.Rig.Values;
+
+    [SearchKind("indexreclaims", seeds: 24)]
+    public static void Run(ulong seed)
+    {
+        var random = new Random((int)seed);
+        new ReclaimSearch(random, new(random, random.Next(FeatureLevel.ValueFiles, FeatureLevel.Current + 1))).Explore();
+    }
+
+    private void Explore()
+    {
+        for (var round = 0; round < 16; round++)
+        {
+            Change();
+            if (random.OneIn(6)) LayerSearch.Capture(disk.Rig.Store, _work, Change);
+            if (random.OneIn(8)) IndexDisk.Install(disk.Rig.Store, StateStream.Of(disk.Rig.Store));
+            Free();
+            random.Pick<Action>(ReclaimDisturbed, ReclaimAll, Change)();
+            _work.Check(disk.Rig);
+        }
+
+        _work.Clear();
+        Free();
+        ReclaimAll();
+        (disk.Index.Versions().Count(), disk.Index.Sizes.History.Sum).ShouldBe((1, 0));
+        disk.Index.History.WrittenBytes.ShouldBeInRange(1, 100);
+    }
+
+    private void Change()
+    {
+        _work.Write();
+        if (random.OneIn(2)) _work.Compact();
+        if (random.OneIn(2)) Values.New.WriteAll();
+    }
+
+    private void Free()
+    {
+        for (var batch = 0; batch < 10; batch++) disk.Rig.Store.Compactions.FreeBatch();
+        disk.Rig.Store.Compactions.IsFreeing.ShouldBeFalse();
+        disk.Rig.UsedBytes.ShouldBe(_work.SumLargeValues(_work.Model.ListReadable(_work.Horizon)));
+    }
+
+    private void ReclaimDisturbed()
+    {
+        Values.New.WriteAll();
+        var stored = disk.Index.Versions().Select(version => version.Reference?.Location).OfType<long>().ToList();
+        long? damaged = stored.Count > 0 && random.OneIn(3) ? random.Pick(stored) : null;
+        FlipBit();
+        var pass = new ReclaimPass(Values, mergesBelowBytes: random.Pick(0, 1 << 20));
+        var budgetBytes = random.Pick(100, 3000);
+        var changes = 0;
+        while (!pass.IsFinished)
+        {
+            if (random.OneIn(15)) disk.Rig.Disk.CapacityBytes = disk.Rig.Disk.UsedBytes;
+            pass.Advance(() => disk.Index, budgetBytes).ShouldBeLessThan(budgetBytes + 400);
+            disk.Rig.Disk.CapacityBytes = long.MaxValue;
+            if (damaged is null && random.OneIn(5) && changes++ < 2) Change();
+        }
+
+        FlipBit();
+        DeleteRetired(pass);
+        if (random.OneIn(3)) disk.Rig.Restart();
+
+        void FlipBit()
+        {
+            if (damaged is { } location) disk.Rig.Disk.FlipBit(Values.Files.GetPath(ValueFiles.GetNumber(location)), (uint)location);
+        }
+    }
+
+    private void ReclaimAll()
+    {
+        Values.New.WriteAll();
+        var isUrgent = random.OneIn(2);
+        var purged = random.OneIn(3) ? Values.Files.All.Select(file => file.Number).DefaultIfEmpty().Max() : 0;
+        for (var passes = 0; ; passes++)
+        {
+            passes.ShouldBeLessThan(100, "reclaiming must end");
+            var before = disk.Rig.FileBytes;
+            var keptBytes = random.Next(50_000);
+            var roomBytes = passes == 0 ? random.Next(20_000) : int.MaxValue;
+            disk.Rig.Disk.CapacityBytes = disk.Rig.Disk.UsedBytes + keptBytes + roomBytes;
+            var pass = new ReclaimPass(Values, 0) { IsUrgent = isUrgent, EmptiesUpTo = purged, SnapshotBytes = keptBytes };
+            while (!pass.IsFinished) pass.Advance(() => disk.Index, 5000);
+            pass.MovedBytes.ShouldBe(disk.Rig.FileBytes - before);
+            pass.MovedBytes.ShouldBeLessThanOrEqualTo(roomBytes);
+            disk.Rig.Disk.CapacityBytes = long.MaxValue;
+            if (pass.RetiredFiles > 0) DeleteRetired(pass);
+            else if (passes > 0) break;
+        }
+
+        Values.Files.All.Count(file => file.Number <= purged).ShouldBe(0);
+        (disk.Rig.FileBytes - disk.Rig.UsedBytes).ShouldBeInRange(0, disk.Rig.UsedBytes / (isUrgent ? 15 : 3));
+    }
+
+    private void DeleteRetired(ReclaimPass pass)
+    {
+        disk.AddEntry();
+        var listed = disk.Rig.TakeSnapshot().References!.Files;
+        var retired = Values.Files.All.Where(file => file.State == ValueFileState.Retired).ToList();
+        (pass.RetiredFiles, pass.RetiredBytes).ShouldBe((retired.Count, retired.Sum(file => file.SizeBytes)));
+        listed.Intersect(retired.Select(file => file.Number)).ShouldBeEmpty();
+        retired.ForEach(Values.Files.Delete);
+    }
+}
