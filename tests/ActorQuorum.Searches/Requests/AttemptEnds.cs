@@ -1,0 +1,154 @@
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Tests.Searches;
+
+namespace ActorQuorum.Searches.Requests;
+
+/// <summary>Ends attempts in each way that a leader can, and tells their calls what to expect.</summary>
+internal sealed class AttemptEnds(Random random, RouterRig rig)
+{
+    private static readonly (MembershipRefusal, QuorumError?)[] s_refusals =
+    [
+        (MembershipRefusal.NotLeader, null), (MembershipRefusal.NotReady, null), (MembershipRefusal.TooMany, QuorumError.TooManyMembers),
+        (MembershipRefusal.LastVoter, QuorumError.TooFewVoters), (MembershipRefusal.OutcomeUnknown, QuorumError.OutcomeUnknown),
+    ];
+
+    public void End(Attempt attempt)
+    {
+        attempt.Calls.ForEach(call => call.IsUnderWay = false);
+        var kind = attempt.Calls[0].Request.Kind;
+        if (kind == RequestKind.Command && random.OneIn(5)) RefuseInStore(attempt);
+        else if (attempt.To != rig.Node.Self) EndAtPeer(attempt);
+        else if (kind == RequestKind.Change) EndChange(attempt.Id, attempt.Calls[0]);
+        else if (random.OneIn(3)) RefuseInCore(attempt);
+        else if (kind == RequestKind.Query) Confirm(attempt);
+        else EndEntry(attempt);
+    }
+
+    /// <summary>Reports the end of an earlier attempt on this node, which must change nothing.</summary>
+    public void SendLateNews(RoutedCall call)
+    {
+        var attempt = call.Latest!;
+        if (!call.IsUnderWay || attempt.To != rig.Node.Self)
+        {
+            if (random.OneIn(2)) rig.End(new(attempt.Id, random.Pick(WaitEnd.Replaced, WaitEnd.Unknown), 1));
+            else rig.Refuse(attempt.Id, random.OneIn(2));
+        }
+        else if (random.OneIn(2))
+        {
+            rig.End(new(attempt.Id, WaitEnd.Applied, 1));
+        }
+    }
+
+    /// <summary>Delivers the reply of a former leader. Only the success of a command in doubt may count.</summary>
+    public void SendLateReply(RoutedCall call, MemberId peer)
+    {
+        var attempt = call.Latest!;
+        if (call.IsUnderWay && attempt.To == peer) return;
+        if (random.OneIn(3)) rig.Router.OnReply(peer, new(attempt.Id, null, QuorumError.Refused, "late"));
+        else if (random.OneIn(2)) rig.Router.OnReply(peer, new(attempt.Id, Refusal.NoSuchLease.At(1), null, null));
+        else if (call is { IsInDoubt: true, Due: null }) Reply(attempt, peer);
+        else rig.Router.OnReply(peer, new(attempt.Id, new(0, null, 7, default), null, null));
+    }
+
+    private void EndAtPeer(Attempt attempt)
+    {
+        if (attempt.AnswersItself && random.OneIn(4))
+        {
+            if (rig.Node.IsDivergent) attempt.Calls.ForEach(call => call.OnAnswerLost());
+            var result = rig.Node.IsDivergent ? new(0, null, 7, default) : Succeed(attempt, rig.Applied);
+            rig.Router.OnOwnWriteApplied(new(attempt.Number!.Value.Number, result));
+        }
+        else if (random.OneIn(3))
+        {
+            Reply(attempt, attempt.To);
+        }
+        else
+        {
+            var error = random.Pick(
+                QuorumError.NoLeader, QuorumError.Stopped, QuorumError.OutcomeUnknown, QuorumError.NoSpace, QuorumError.Overloaded);
+
+            // Some puts of a batch may fit.
+            var isBatch = attempt.Calls is [{ IsQuery: false }, _, ..];
+            var isFinal = error == QuorumError.Overloaded || (error == QuorumError.NoSpace && !isBatch);
+            if (isFinal) attempt.Calls.ForEach(call => call.OnRefused(error));
+            if (error == QuorumError.OutcomeUnknown) attempt.Calls.ForEach(call => call.OnAnswerLost());
+            rig.Router.OnReply(attempt.To, new(attempt.Id, null, error, "refused"));
+        }
+    }
+
+    private void Reply(Attempt attempt, MemberId from)
+    {
+        var index = rig.Applied + random.Next(3);
+        var result = Succeed(attempt, index);
+        rig.Router.OnReply(from, attempt.Calls[0].IsQuery
+            ? new ForwardReply(attempt.Id, null, null, null, index)
+            : new(attempt.Id, result, null, null) { AppliedIndex = index });
+    }
+
+    private void Confirm(Attempt attempt)
+    {
+        var index = rig.Applied + random.Next(3);
+        if (attempt.Calls[0].IsFromPeer) attempt.Calls[0].Expected = Call.Read;
+        else Succeed(attempt, index);
+        rig.Confirm(attempt.Id, index);
+    }
+
+    private void RefuseInStore(Attempt attempt)
+    {
+        var refusal = random.Pick(Refusal.SessionExpired, Refusal.SessionExpired, Refusal.AnswerLost, Refusal.NoSuchLease);
+        foreach (var call in attempt.Calls)
+        {
+            if (refusal == Refusal.SessionExpired) call.OnSessionExpired();
+            else call.Expected = refusal == Refusal.AnswerLost && attempt.Calls.Count > 1 ? QuorumError.OutcomeUnknown : refusal.Error;
+        }
+
+        if (attempt.To == rig.Node.Self) rig.End(new(attempt.Id, WaitEnd.Applied, rig.Applied, refusal.At(1)));
+        else rig.Router.OnReply(attempt.To, new(attempt.Id, refusal.At(1), null, null));
+    }
+
+    private void RefuseInCore(Attempt attempt)
+    {
+        var isOverloaded = random.OneIn(2);
+        if (isOverloaded) attempt.Calls.ForEach(call => call.OnRefused(QuorumError.Overloaded));
+        else attempt.Calls.ForEach(call => call.OnDropped());
+        rig.Refuse(attempt.Id, isOverloaded);
+    }
+
+    private void EndEntry(Attempt attempt)
+    {
+        var end = random.Pick(Enum.GetValues<WaitEnd>());
+        if (end == WaitEnd.Replaced) attempt.Calls.ForEach(call => call.OnDropped());
+        if (end == WaitEnd.Unknown) attempt.Calls.ForEach(call => call.OnAnswerLost());
+        rig.End(new(attempt.Id, end, rig.Applied, end == WaitEnd.Applied ? Succeed(attempt, rig.Applied) : null));
+    }
+
+    private void EndChange(long id, RoutedCall call)
+    {
+        if (random.OneIn(4))
+        {
+            call.Expected = rig.Node.Store.Revision;
+            rig.Decide(new([new(id, new([new Voter(rig.Node.Self, 1)]))], [], null));
+            return;
+        }
+
+        var (refusal, error) = random.Pick(s_refusals);
+        call.Expected = error;
+        if (refusal == MembershipRefusal.NotLeader) call.OnDropped();
+        rig.Decide(new([], [new(id, refusal, "refused")], null));
+    }
+
+    private CommandResult Succeed(Attempt attempt, long index)
+    {
+        long revision = random.Next(100, 100_000);
+        foreach (var call in attempt.Calls)
+        {
+            call.IsUnderWay = false;
+            call.Due = (index, call.IsQuery ? Call.Read : ++revision);
+        }
+
+        return new(0, null, revision, new byte[attempt.Calls.Count == 1 ? random.Pick(0, 20_000) : 0]);
+    }
+}

@@ -1,0 +1,54 @@
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Requests;
+using ActorQuorum.Tests.Searches;
+
+namespace ActorQuorum.Searches.Requests;
+
+/// <summary>A wait for an index ends once, when that index is reached, and never with the result of another command.</summary>
+internal static class IndexWaitSearch
+{
+    [SearchKind("indexwaits", seeds: 4)]
+    public static void Run(ulong seed)
+    {
+        var random = new Random((int)seed);
+        var waiters = new IndexWaiters();
+        var log = Enumerable.Range(1, 200).Select(index => new Slot(
+            new(index, random.Next(1, 3), EntryKind.Command, default), IsInSnapshot: random.OneIn(5), DrawResult(),
+            [.. Enumerable.Range(0, 4).Select(_ => random.OneIn(4) ? null : DrawResult())])).ToList();
+        var expected = log.OrderBy(_ => random.Next()).SelectMany(slot => AddWaits(random, waiters, slot)).ToLookup(wait => wait.Index);
+        foreach (var (entry, isInSnapshot, result, outcomes) in log)
+        {
+            if (!isInSnapshot) waiters.EndCommands(entry, result, outcomes);
+            waiters.TakeEnded(entry.Index).ToList().ShouldBe(expected[entry.Index], ignoreOrder: true);
+        }
+
+        CommandResult DrawResult() => new(0, null, random.Next(), default);
+    }
+
+    private static IEnumerable<EndedWait> AddWaits(Random random, IndexWaiters waiters, Slot slot)
+    {
+        var index = slot.Entry.Index;
+        foreach (var id in random.Few(2, () => random.Next(-1000, 1000)))
+        {
+            waiters.AddRead(id, index);
+            yield return new(id, WaitEnd.Applied, index);
+        }
+
+        foreach (var term in random.Few(2, () => random.Next(1, 3)).Distinct())
+        {
+            var hasOutcomes = random.OneIn(2);
+            var ids = hasOutcomes ? random.Few(4, () => random.NextInt64(1, 5)) : [random.Next()];
+            if (hasOutcomes) waiters.AddOutcomes(index, term, ids);
+            else waiters.AddCommand(new(ids[0], index, term));
+            foreach (var id in ids.Distinct())
+            {
+                var result = hasOutcomes ? slot.Outcomes[Array.IndexOf(ids, id)] : slot.Result;
+                if (slot.IsInSnapshot) yield return new(id, WaitEnd.Unknown, index);
+                else if (term != slot.Entry.Term || result is null) yield return new(id, WaitEnd.Replaced, index);
+                else yield return new(id, WaitEnd.Applied, index, result);
+            }
+        }
+    }
+
+    private sealed record Slot(Entry Entry, bool IsInSnapshot, CommandResult Result, CommandResult?[] Outcomes);
+}

@@ -1,0 +1,183 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Auth.Stored;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.Tests.Replicas;
+using ActorQuorum.Tests.Searches;
+
+namespace ActorQuorum.Searches.Requests;
+
+/// <summary>Requests in progress stay within their limits. None is held or refused while there is room for it.</summary>
+internal static class RequestLimitSearch
+{
+    private const int QuotaBytes = 1_000_000;
+    private const int OvershootBytes = 2000;
+
+    private static readonly MemberId s_peer = new(2);
+    private static readonly CommandResult s_success = new(0, null, 1, default);
+
+    [SearchKind("requestlimits", seeds: 8)]
+    public static void Run(ulong seed)
+    {
+        var random = new Random((int)seed);
+        ApproachQuota(random);
+        OverloadLeader(random);
+        SendLargeRequests(random);
+        RetryInFullStore(random);
+    }
+
+    private static List<T> Take<T>(RouterRig rig) => [.. rig.Flush().Select(sent => sent.Message).OfType<T>()];
+
+    private static Call Submit(RouterRig rig, ReadOnlyMemory<byte> command, RequestKind kind = RequestKind.Command)
+    {
+        var call = new Call(kind, command);
+        rig.Router.Accept(call.Request);
+        return call;
+    }
+
+    private static void ApproachQuota(Random random)
+    {
+        var rig = new RouterRig(FeatureLevel.Initial, TestReplica.Options with { Log = new() { OvershootBytes = OvershootBytes } });
+        var addRole = Command.Encode(CommandKind.Auth, new AuthChange { Kind = AuthChange.Types.Kind.AddRole, Role = "role" });
+        for (var term = 1; term < 30; term++)
+        {
+            var (freeBytes, isCaughtUp) = (random.Next(-2 * OvershootBytes, 4 * OvershootBytes), !random.OneIn(4));
+            rig.Node.View.State = rig.Node.View.State with
+            {
+                QuotaBytes = QuotaBytes, SizeBytes = QuotaBytes - freeBytes, AppliedTerm = isCaughtUp ? term : term - 1,
+            };
+            rig.Elect(random.OneIn(5) ? s_peer : rig.Node.Self, term);
+
+            // The entries of an earlier leader can need all that seems free.
+            var roomBytes = isCaughtUp ? freeBytes : Math.Min(freeBytes, 0);
+            Dictionary<long, long> growths = [];
+            for (var step = 0; step < 30; step++)
+            {
+                var command = random.Pick(addRole, StoredText.Delete("key"), StoredText.Put("key", new('v', random.Next(4000))));
+                var (growth, reserved) = (CommandGrowth.GetMaxBytes(command), growths.Values.Sum());
+                var call = Submit(rig, command);
+                var isSent = rig.Flush().Count > 0;
+                var isRefused = rig.IsLeading && command.Equals(addRole) && freeBytes < -OvershootBytes;
+                var fits = growth == 0 || reserved == 0 || reserved <= roomBytes || reserved + growth <= roomBytes + OvershootBytes;
+                Assert.Equal(isRefused ? (object)QuorumError.NoSpace : null, call.Outcome);
+                Assert.Equal(!isRefused && (fits || !rig.IsLeading), isSent);
+                if (isSent) growths.Add(call.Request.Id, growth);
+                rig.Pending.Cancel(call.Request);
+
+                // Other ids belong to entries of earlier terms, or to nothing.
+                var id = growths.Count > 0 && random.OneIn(3) ? random.Pick([.. growths.Keys]) : call.Request.Id - random.Next(60);
+                growths.Remove(id);
+                if (random.OneIn(2)) rig.Refuse(id);
+                else rig.End(new(id, WaitEnd.Applied, 1, s_success));
+            }
+        }
+    }
+
+    private static void OverloadLeader(Random random)
+    {
+        var (count, sizeBytes) = (random.Next(2, 6), random.Next(500, 1500));
+        var options = TestReplica.Options with { Limits = new() { PendingRequests = count, PendingSizeBytes = sizeBytes } };
+        var rig = new RouterRig(FeatureLevel.Current, options);
+        rig.Elect(rig.Node.Self);
+        var members = rig.Node.View.Members.Count;
+        Queue<(long Id, Forward Forward)> open = [];
+        for (var id = 1; id < 300; id++)
+        {
+            var put = StoredText.Put("key", new('v', random.OneIn(5) ? 1000 : 1));
+            var forward = new Forward(id, RequestKind.Command, put, TimeSpan.FromMinutes(1)) { AnswersItself = random.OneIn(2) };
+            rig.Router.Accept(s_peer, forward);
+            var hasRoom = open.Count < members * count && open.Sum(next => next.Forward.Payload.Length) < members * sizeBytes;
+            if (hasRoom) open.Enqueue((Assert.Single(Take<Propose>(rig)).RequestId, forward));
+            else Assert.Equal(QuorumError.Overloaded, Assert.Single(Take<ForwardReply>(rig)).Error);
+
+            while (random.OneIn(3) && open.TryDequeue(out var oldest))
+            {
+                var result = random.Pick(s_success, s_success with { Payload = new byte[1] }, Refusal.NoSuchLease.At(1));
+                rig.End(new(oldest.Id, WaitEnd.Applied, id, result));
+                var replies = Take<ForwardReply>(rig);
+                if (oldest.Forward.AnswersItself && result == s_success) continue;
+                Assert.Equal(new(oldest.Forward.RequestId, result, null, null) { AppliedIndex = id }, Assert.Single(replies));
+            }
+        }
+    }
+
+    private static void SendLargeRequests(Random random)
+    {
+        var heap = new HeapAccount(random.Next(1 << 20, 3 << 20));
+        var rig = new RouterRig(FeatureLevel.Current, memory: new(200_000) { Account = heap });
+        rig.Elect(s_peer);
+        for (var round = 0; round < 15; round++)
+        {
+            List<Call> sent = [];
+            foreach (var valueBytes in random.Few(8, () => random.Next(random.Pick(20_000, 50_000, 50_000, 400_000))))
+            {
+                var call = Submit(rig, StoredText.Put("key", new('v', valueBytes)));
+                var size = call.Request.Payload.Length;
+                var used = sent.Select(next => next.Request.Payload.Length).Where(bytes => bytes > MemoryBudget.SmallBytes).Sum();
+                var fits = size <= MemoryBudget.SmallBytes || used == 0 || used + size <= heap.RequestWindowBytes;
+                var isSent = Take<Forward>(rig).Count > 0;
+                Assert.Equal(size > heap.LargestRequestBytes ? (object)QuorumError.TooLarge : null, call.Outcome);
+                Assert.Equal(fits && call.Outcome is null, isSent);
+                if (isSent) sent.Add(call);
+                else rig.Pending.Cancel(call.Request);
+            }
+
+            rig.Router.OnPeerLost(s_peer);
+            rig.Tick();
+            Assert.Equal(sent.Count, Take<Forward>(rig).Count);
+            ReceiveLargeResults(random, rig, sent);
+        }
+    }
+
+    private static void ReceiveLargeResults(Random random, RouterRig rig, List<Call> calls)
+    {
+        var freeBytes = rig.Node.Memory.MaxBytes;
+        List<object?> expected = [];
+        foreach (var call in calls)
+        {
+            var size = random.Pick(0, MemoryBudget.SmallBytes, 50_000, 80_000);
+            var cost = size > MemoryBudget.SmallBytes ? size : 0;
+            expected.Add(cost <= freeBytes ? s_success.Revision : Refusal.AnswerLost.Error);
+            if (cost <= freeBytes) freeBytes -= cost;
+            var result = s_success with { Payload = new byte[size] };
+            rig.Router.OnReply(s_peer, new(call.Request.Id, result, null, null) { AppliedIndex = rig.Applied + 1 });
+        }
+
+        rig.Publish(rig.Applied + 1);
+        rig.Flush();
+        Assert.Equal(expected, calls.Select(call => call.Outcome));
+        Assert.Equal(0, rig.Node.Memory.TakenBytes);
+    }
+
+    /// <summary>The retry of an applied write gets its result, if readers can see the write and the state is sound.</summary>
+    private static void RetryInFullStore(Random random)
+    {
+        var rig = new RouterRig(FeatureLevel.Current) { Hold = new(QuorumError.NoSpace, "full", CanWait: false) };
+        rig.Elect(rig.Node.Self);
+        for (var index = 2; index < 60; index++)
+        {
+            var put = WriteEnvelope.AddNumber(StoredText.Put("key", "value").Span, new(5, index, index, 1));
+            var (result, isVisible) = (random.OneIn(4) ? null : rig.Node.Store.Apply(index, put), !random.OneIn(4));
+            if (isVisible) rig.Publish(index);
+            rig.Node.View.IsStateWrong = random.OneIn(4);
+            var call = new Call(RequestKind.Command, put);
+            if (random.OneIn(2)) rig.Router.Accept(call.Request);
+            else rig.Router.Accept(s_peer, new(index, RequestKind.Command, put, call.Request.Timeout) { AnswersItself = random.OneIn(2) });
+            Take<ForwardReply>(rig).ForEach(call.Receive);
+            var isKnown = result is not null && isVisible && !rig.Node.IsDivergent;
+            Assert.Equal(isKnown ? (object)result!.Revision : QuorumError.NoSpace, call.Outcome);
+        }
+
+        // With room again, only what no caller may send is refused.
+        rig.Hold = null;
+        Assert.Equal(Refusal.UnknownCommand.Error, Submit(rig, LeaseRequests.RecordTimes([new(random.Next(), 1)])).Outcome);
+        Assert.Equal(QuorumError.Refused, Submit(rig, random.Few(9, () => byte.MaxValue), RequestKind.Change).Outcome);
+        Assert.Empty(rig.Flush());
+    }
+}
