@@ -1,0 +1,125 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+using ActorQuorum.Tests.Journals;
+using static ActorQuorum.Searches.Readers.VirtualTime;
+
+namespace ActorQuorum.Searches.Readers;
+
+/// <summary>A state machine with delays and watches. Its faults hit only the readers, so that writers can go on meanwhile.</summary>
+internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulong id)
+{
+    private readonly List<StoreChanges> _history = [];
+    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _compacted;
+
+    public JournalRig Rig { get; private set; } = new() { ClusterId = id };
+
+    public bool IsCutOff { get; private set; }
+
+    /// <summary>The readers' requests wait for this.</summary>
+    public Task Silence { get; set; } = Task.CompletedTask;
+
+    public int Requests { get; private set; }
+
+    public int Watches { get; private set; }
+
+    public QuorumStore Open(bool isReader) => new(new Gateway(this, isReader));
+
+    public void Cut(bool isCutOff)
+    {
+        IsCutOff = isCutOff;
+        Wake();
+    }
+
+    public void Replace(JournalRig restored)
+    {
+        Rig = restored;
+        Compact();
+    }
+
+    public void Compact()
+    {
+        _compacted = Rig.Disk.Store.Revision;
+        _history.Clear();
+        Wake();
+    }
+
+    private void Wake() => Interlocked.Exchange(ref _changed, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+
+    private async Task ArriveAsync(bool isReader, CancellationToken stop)
+    {
+        await PassAsync(random.Next(1, 6) / 1000.0, stop);
+        if (!isReader) return;
+        Requests++;
+        await Silence.WaitAsync(stop);
+        if (IsCutOff) throw new QuorumException(QuorumError.NoLeader, "it is cut off");
+    }
+
+    /// <summary>Deletes are left out, because no reader waits for one.</summary>
+    private void Publish(long revision)
+    {
+        List<StoreChange> changes = [];
+        using var scan = Rig.Disk.Store.Index.Scan(journal.All);
+        while (scan.MoveNext())
+        {
+            var put = scan.Current.Newest;
+            if (put.ModRevision == revision)
+                changes.Add(new(put.Key, new(put.Key, put.Value.ToArray(), put.CreateRevision, revision, put.Version), null));
+        }
+
+        _history.Add(new(revision, changes));
+        Wake();
+    }
+
+    private sealed class Gateway(WatchedCluster cluster, bool isReader) : IStoreGateway
+    {
+        public ulong ClusterId => cluster.Rig.ClusterId;
+
+        public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+        {
+            await cluster.ArriveAsync(isReader, cancellationToken);
+            var before = cluster.Rig.Disk.Store.Revision;
+            var result = await cluster.Rig.ProposeAsync(command, cancellationToken);
+            if (cluster.Rig.Disk.Store.Revision > before) cluster.Publish(cluster.Rig.Disk.Store.Revision);
+            return result;
+        }
+
+        public async Task<CommandResult> QueryAsync(
+            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        {
+            await cluster.ArriveAsync(isReader, cancellationToken);
+            return await cluster.Rig.QueryAsync(query, consistency, cancellationToken);
+        }
+
+        public async IAsyncEnumerable<StoreChanges> WatchAsync(
+            KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+        {
+            await cluster.ArriveAsync(isReader, cancellationToken);
+            cluster.Watches++;
+            try
+            {
+                while (!cluster.IsCutOff)
+                {
+                    if (fromRevision <= cluster._compacted) throw new CompactedException("compacted", cluster._compacted);
+                    if (cluster._history.Find(next => next.Revision >= fromRevision) is not { } found)
+                    {
+                        await cluster._changed.Task.WaitAsync(cancellationToken);
+                        continue;
+                    }
+
+                    fromRevision = found.Revision + 1;
+                    var own = found.Changes.Where(change => keys.Contains(change.Key.Span)).ToList();
+                    if (own.Count > 0) yield return new(found.Revision, own);
+                }
+
+                throw new QuorumException(QuorumError.NoLeader, "it is cut off");
+            }
+            finally
+            {
+                cluster.Watches--;
+            }
+        }
+    }
+}
