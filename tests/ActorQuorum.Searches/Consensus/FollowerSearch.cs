@@ -1,0 +1,221 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Tests.Harness;
+using ActorQuorum.Tests.Searches;
+
+namespace ActorQuorum.Searches.Consensus;
+
+/// <summary>
+/// One member gets heartbeats, snapshots and requests for votes, of any term and from any cluster. Its answers, its trouble and its
+/// elections must follow docs/internals/protocols.md.
+/// </summary>
+internal sealed class FollowerSearch
+{
+    private const int ElectionTime = LoneCore.ElectionTime;
+    private const ulong Incarnation = 1000;
+
+    private readonly Random _random;
+    private readonly LoneCore _node;
+    private readonly int _priority;
+    private readonly ClusterMember _recorded;
+    private readonly Dictionary<MemberId, long> _answeredAt = [];
+    private long _heardAt = -ElectionTime;
+    private long _quietSince;
+    private long _checkedTerm;
+    private long? _outdatedSince;
+    private bool _isIgnored;
+    private bool _hasLost;
+    private SnapshotMetadata? _installing;
+
+    private FollowerSearch(Random random)
+    {
+        _random = random;
+        _priority = random.Next(3);
+        _recorded = new(new(1), Incarnation + random.Pick(0ul, 1ul, 1ul, 1ul, 2ul) - 1) { IsVoter = !random.OneIn(6) };
+        var founders = CoreCluster.View(3);
+        var members = new Membership(founders).Select(member => member.Id == _recorded.Id ? _recorded : member);
+        var state = new HardState(2, MemberId.None, Proven: _recorded.Incarnation >= Incarnation, founders);
+        _node = new(
+            LoneCore.CreateOptions(random, 3) with { Priority = _priority, IsCopy = random.OneIn(2) },
+            new(state, Logs.Of(1, 1, 2, 2)) { Snapshot = new(1, 1, members, founders) });
+    }
+
+    private RaftCore Core => _node.Core;
+    private long Now => _node.Now;
+    private bool HasLeader => !Core.Leader.IsNone && Now - _heardAt < ElectionTime;
+    private bool IsBound => _recorded.Incarnation == Incarnation;
+    private bool CanLead => IsBound && _recorded.IsVoter && !_hasLost && _installing is null;
+
+    [SearchKind("following", seeds: 4)]
+    public static void Run(ulong seed)
+    {
+        var random = new Random((int)seed);
+        for (var run = 0; run < 300; run++)
+        {
+            var search = new FollowerSearch(random);
+            for (var step = 0; step < 60; step++) search.Act();
+        }
+    }
+
+    private static MemberId GetLeader(long term) => new(2 + (ulong)term % 2);
+
+    private void Act()
+    {
+        var term = Core.Term + (_random.OneIn(4) ? _random.Pick(-1, 1) : 0);
+        var other = GetLeader(_random.Next(2));
+        Core.IsNodeFit = !_random.OneIn(5);
+        switch (_random.Next(14))
+        {
+            case < 3: Beat(term); break;
+            case < 6: AskForVote(other, term + _random.Next(2)); break;
+            case < 8: Wait(_random.Pick(1, 2, 6, 45)); break;
+            case 8: OfferSnapshot(term); break;
+            case 9: Append(term); break;
+            case 10:
+                var (before, isObeyed) = (Core.Term, CanLead && term == Core.Term && other == Core.Leader);
+                Send(new TimeoutNow(0, other, Core.Self, term, 1));
+                Assert.Equal(isObeyed ? before + 1 : before, Core.Term);
+                break;
+            case 11:
+                Send(_node.CreateVote(new(other, 1)) with { IsPreVote = true, IsGranted = false });
+                if (!_hasLost) _answeredAt[other] = Now;
+                break;
+            case 12 when _installing is { } snapshot:
+                _installing = null;
+                _node.Turn(new SnapshotInstalled(snapshot));
+                Assert.True(Has(snapshot.Index, snapshot.Term) && Math.Min(Core.CommitIndex, Core.AppliedIndex) >= snapshot.Index);
+                break;
+            default:
+                for (var beats = _random.Next(9); beats > 0; beats--)
+                {
+                    Wait(4);
+                    Beat(Core.Term);
+                }
+
+                break;
+        }
+
+        CheckTrouble();
+    }
+
+    private List<RaftMessage> Send(RaftMessage message) => [.. _node.Turn(new Received(message)).Messages];
+
+    private bool Has(long index, long term) =>
+        index <= Core.Log.LastIndex && (index < Core.Log.BaseIndex || Core.Log.TermAt(index) == term);
+
+    private ulong DrawFounding() => _random.OneIn(12) ? 7 : _random.Pick(0ul, HardState.ComputeFingerprint(CoreCluster.View(3)));
+
+    private void CheckTrouble()
+    {
+        _node.Sync();
+        var trouble = _hasLost ? MemberTrouble.LostEntries : _isIgnored && HasLeader ? MemberTrouble.Superseded : MemberTrouble.None;
+        Assert.Equal(trouble, Core.Trouble);
+        Assert.Equal(_recorded.Incarnation >= Incarnation, Core.CanVote);
+        Assert.Equal(Core.CanVote && trouble == MemberTrouble.None && _checkedTerm == Core.Term, Core.CanWitness);
+        Assert.Equal(HasLeader && _heardAt - _outdatedSince >= 4 * ElectionTime, Core.NeedsNewDirectory);
+    }
+
+    private void Beat(long term)
+    {
+        var (isAhead, isOtherTerm) = (_random.OneIn(120), _random.OneIn(120));
+        var beat = new Heartbeat(0, GetLeader(term), Core.Self, term, 1, Core.Log.LastIndex + (isAhead ? 1 : 0), Round: 5)
+        {
+            Founding = DrawFounding(), Priority = _random.Next(3), Session = _random.Next(9),
+            CommitTerm = isOtherTerm ? 99 : _random.Pick(0, Core.Log.LastTerm),
+            KnownIncarnation = _isIgnored != _random.OneIn(12) ? Incarnation + 1 : _random.Pick(0ul, Incarnation),
+        };
+        var (isForeign, isStale, continues) = (Core.CanVote && beat.Founding == 7, term < Core.Term, HasLeader && term == Core.Term);
+        Assert.Equal(isForeign, Core.IsFromOtherCluster(beat));
+        var reply = Send(beat).OfType<HeartbeatReply>().SingleOrDefault();
+        Assert.Equal(isForeign, reply is null);
+        if (reply is null) return;
+        if (!isStale)
+        {
+            (_heardAt, _checkedTerm, _isIgnored) = (Now, term, beat.KnownIncarnation > Incarnation);
+            if (Core.CanVote && !_isIgnored) _hasLost |= isAhead || isOtherTerm;
+            if (!continues || !(_hasLost || _isIgnored)) _outdatedSince = null;
+            if (_hasLost || _isIgnored) _outdatedSince ??= Now;
+        }
+
+        CheckTrouble();
+        Assert.True(reply.Round == (isStale ? 0 : beat.Round) && reply.Session == beat.Session && reply.Trouble == Core.Trouble);
+        Assert.Equal(Core.CanVote && !_hasLost, reply.CanVote);
+        Assert.Equal(_priority == 1 && beat.Priority == 1, reply.Candidacy is null);
+        if (reply.Candidacy is not { } candidacy) return;
+        Assert.True(candidacy.Priority == _priority && candidacy.IsFit == (CanLead && Core.IsNodeFit));
+        var reached = _answeredAt.Keys.Where(id => _priority > beat.Priority && Now - _answeredAt[id] < ElectionTime);
+        Assert.True(reached.Order().SequenceEqual(candidacy.Reaches));
+    }
+
+    private void Append(long term)
+    {
+        var last = Core.Log.LastIndex;
+        var append = new AppendEntries(
+            0, GetLeader(term), Core.Self, term, 1, last, Core.Log.LastTerm, [Logs.CreateEntry(last + 1, term)], last + _random.Next(3))
+        {
+            Founding = DrawFounding(), Session = _random.Next(9),
+        };
+        var isHeard = !_hasLost && term >= Core.Term && !(Core.CanVote && append.Founding == 7);
+        if (isHeard) _heardAt = Now;
+        var isStored = Send(append).OfType<AppendEntriesReply>().Any(reply => reply.IsSuccess && reply.Session == append.Session);
+        Assert.Equal(isHeard && _installing is null, isStored);
+        Assert.Equal(isStored ? last + 1 : last, Core.Log.LastIndex);
+        if (_random.OneIn(2)) Wait(1);
+    }
+
+    private void OfferSnapshot(long term)
+    {
+        var index = _random.Pick(Core.AppliedIndex, Core.Log.LastIndex, Core.Log.LastIndex + 2);
+        var (isNew, founders) = (index > Core.Log.LastIndex, _random.Pick(3, 3, 3, 2));
+        var snapshot = new SnapshotMetadata(index, isNew ? term : Core.Log.TermAt(index), Core.Membership, CoreCluster.View(founders));
+        var (isStuck, isDamaged) = (_random.OneIn(3), _random.OneIn(4));
+        var isHeard = term >= Core.Term && (founders == 3 || !Core.CanVote);
+        var isTaken = isHeard && !_hasLost && _installing is null;
+        var isNeeded = isNew || isDamaged || (isStuck && index > Core.AppliedIndex);
+        if (isHeard) _heardAt = Now;
+        var effects = _node.Turn(
+            new SnapshotArrived(GetLeader(term), term, snapshot) { IsNeededToApply = isStuck, IsStateDamaged = isDamaged });
+        Assert.Equal(isTaken && isNeeded, effects.InstallSnapshot is not null);
+        Assert.Equal(isTaken && !isNeeded, effects.Messages.OfType<AppendEntriesReply>().Any(reply => reply.MatchIndex >= index));
+        _installing ??= effects.InstallSnapshot;
+    }
+
+    private void AskForVote(MemberId candidate, long term)
+    {
+        var (longer, newer, directory) = (_random.Next(-1, 2), _random.Next(-1, 2), _random.Next(-1, 2));
+        var request = new RequestVote(
+            0, candidate, Core.Self, term, (ulong)((long)candidate.Value * 1000 + directory), Core.Log.LastIndex + longer,
+            Core.Log.LastTerm + newer, IsPreVote: _random.OneIn(2), IsTransfer: _random.OneIn(3));
+        var listens = !_hasLost && (request.IsTransfer || !HasLeader) && term >= Core.Term;
+        var isFree = request.IsPreVote || term > Core.Term || new[] { Core.Vote, Core.Leader }.All(id => id.IsNone || id == candidate);
+        var nextTerm = listens && !request.IsPreVote ? term : Core.Term;
+        var reply = Send(request).OfType<RequestVoteReply>().SingleOrDefault();
+        var isQualified = directory >= 0 && (newer, longer).CompareTo((0, 0)) >= 0;
+        Assert.Equal(_hasLost ? null : listens && isFree && IsBound && isQualified, reply?.IsGranted);
+        Assert.Equal(nextTerm, Core.Term);
+        if (reply is not { IsGranted: true, IsPreVote: false }) return;
+        Assert.True(Core.Vote == candidate && reply.IsCopy == Core.IsCopy);
+        _quietSince = Now;
+    }
+
+    private void Wait(int ticks)
+    {
+        var hasAsked = false;
+        for (var tick = 0; tick < ticks; tick++)
+        {
+            _node.Now += 50;
+            var wasCopy = Core.IsCopy;
+            var asks = _node.Turn(Tick.Instance).Messages.OfType<RequestVote>().Any();
+            var patience = _priority == 0 && _heardAt >= 0 ? 3 * ElectionTime : ElectionTime;
+            Assert.True(!asks || (CanLead && Now - _quietSince >= ElectionTime && Now - _heardAt >= patience), "no early election");
+            Assert.True(Core.Leader.IsNone || Now - Math.Max(_heardAt, _quietSince) <= 2 * ElectionTime, "a silent leader is forgotten");
+            var hasCaughtUp = Core.CommitIndex <= Core.Log.DurableIndex && Core.Log.TermAt(Core.CommitIndex) == Core.Term;
+            Assert.True(Core.IsCopy == (wasCopy && !(hasCaughtUp && Core.CanWitness && !Core.Leader.IsNone)));
+            hasAsked |= asks;
+        }
+
+        if (ticks * 50 > 7 * ElectionTime) Assert.Equal(CanLead, hasAsked);
+    }
+}

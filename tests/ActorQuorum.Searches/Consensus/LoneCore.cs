@@ -1,0 +1,60 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Tests.Harness;
+
+namespace ActorQuorum.Searches.Consensus;
+
+/// <summary>Member 1 of a cluster whose other members a search plays. Times are in milliseconds.</summary>
+internal sealed class LoneCore(RaftOptions options, DurableState durable)
+{
+    public const int ElectionTime = 300;
+
+    public RaftCore Core { get; } = new(options, durable, TimeSpan.Zero);
+    public long Now { get; set; }
+    public TimeSpan Time => TimeSpan.FromMilliseconds(Now);
+    public Queue<Persisted> Writes { get; } = [];
+
+    public static RaftOptions CreateOptions(Random random, int members) => new()
+    {
+        Self = new(1), Incarnation = CoreCluster.GetIncarnation(1), Seed = (ulong)random.Next(),
+        Members = [.. Enumerable.Range(1, members).Select(CoreCluster.Id)],
+    };
+
+    public void Step(RaftInput input)
+    {
+        Core.BeginTurn();
+        Core.Step(Time, input);
+    }
+
+    /// <summary>The messages of the result include those that wait for the disk.</summary>
+    public Effects EndTurn()
+    {
+        var effects = Core.EndTurn();
+        if (effects.Persist is not { } write) return effects;
+        Writes.Enqueue(new(write.LastIndex, write.Generation, write.Sequence));
+        effects.Messages.AddRange(write.OnceDurable);
+        return effects;
+    }
+
+    public Effects Turn(RaftInput input)
+    {
+        Step(input);
+        return EndTurn();
+    }
+
+    public void Sync()
+    {
+        while (Writes.TryDequeue(out var write)) Turn(write);
+    }
+
+    public void AwaitPreVote()
+    {
+        for (var end = Now + 3 * ElectionTime; Core.Role == Role.Follower && Now < end; Now += 50) Turn(Tick.Instance);
+        Core.Role.ShouldBe(Role.PreCandidate);
+    }
+
+    public RequestVoteReply CreateVote(Voter voter) =>
+        new(0, voter.Id, Core.Self, Core.Term, voter.Incarnation, Core.Term, IsGranted: true, Core.Role == Role.PreCandidate);
+}
