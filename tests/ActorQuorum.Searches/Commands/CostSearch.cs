@@ -4,6 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.Searches;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
@@ -39,6 +40,28 @@ internal sealed class CostSearch(Random random)
             if (random.OneIn(3)) CheckRefusal(DrawPart(), allowed);
             else CheckThread(DrawPart(), new(4096, 4 << 20));
             CheckWidth();
+        }
+
+        CheckLoadedKeys();
+    }
+
+    /// <summary>To cut a sorted or old range of a write, each member loads keys from its files. They must fit into the quota.</summary>
+    private void CheckLoadedKeys()
+    {
+        var rig = IndexRig.Create();
+        rig.Store.Limits.QuotaBytes = 20_000;
+        for (var key = 0; key < 60; key++) rig.Put(ValueRig.Text($"{key}"), "");
+        rig.Flush();
+        for (var step = 0; step < 200; step++)
+        {
+            var get = Txns.Get("<", "=", random.Pick(0, 0, 3, 55));
+            var range = get.RequestRange;
+            range.Limit = random.Pick(0, 2, 30, 60);
+            range.SortOrder = random.Pick(default, RangeRequest.Types.SortOrder.Descend);
+            var writes = !random.OneIn(3);
+            var loadsMany = range.Limit == 30 && (range.Revision == 55 || (range.Revision == 0 && range.SortOrder != default));
+            var refusal = rig.Store.View.RefuseIfExcessive(Drive.Encode(Wrap(get, writes ? Txns.Put("z") : get)));
+            (refusal is not null).ShouldBe(writes && loadsMany, $"{get}");
         }
     }
 

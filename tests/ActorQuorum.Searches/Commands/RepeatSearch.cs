@@ -98,7 +98,7 @@ internal sealed class RepeatSearch(Random random)
 
             var forgotten = Enumerable.Range(1, index).Where(old => writes.Find(GetAttempt(old), true)?.Revision != old).ToList();
             (index - forgotten.Count).ShouldBeInRange(index == limit ? limit : limit * 9 / 10, limit);
-            forgotten.TrueForAll(old => writes.IsExpired(GetAttempt(old))).ShouldBeTrue();
+            Enumerable.Range(1, index).Where(old => writes.IsExpired(GetAttempt(old))).SequenceEqual(forgotten).ShouldBeTrue();
         }
 
         WriteAttempt GetAttempt(int index) => new("", new(index % sessions, index, 0, index - 1), null);
