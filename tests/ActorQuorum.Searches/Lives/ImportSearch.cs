@@ -1,0 +1,162 @@
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Tests.Searches;
+
+namespace ActorQuorum.Searches.Lives;
+
+/// <summary>
+/// Exports of different ages are imported, also after edits, and while the file or the id changes. An import stores exactly what continues
+/// the journal. It refuses any other file before its first write, and no actor recovers from half of it.
+/// </summary>
+internal sealed class ImportSearch(Random random)
+{
+    private readonly JournalSite _target = new(random);
+    private readonly string _id = $"id-{random.Next()}";
+    private int _serial;
+
+    [SearchKind("imports", seeds: 3)]
+    public static void Run(ulong seed) => JournalSite.Run(seed, rounds: 120, random => new ImportSearch(random).RunAsync());
+
+    private async Task RunAsync()
+    {
+        if (random.OneIn(3)) await _target.GrowAsync();
+        var exports = await LiveAsync();
+        if (random.OneIn(3)) await ContinueAsync(random.Pick(exports), random.Pick(random.OneIn(3) ? await LiveAsync() : exports));
+        else await random.Pick<Func<Export, Task>>(EditAsync, SpoilAsync, InterruptAsync, ChangeFileAsync, CompeteAsync)(exports[^1]);
+    }
+
+    private async Task<List<Export>> LiveAsync()
+    {
+        var process = new JournalSite(random).Connect();
+        List<Export> exports = [];
+        var deletedTo = 0;
+        for (var steps = random.Next(1, 5); steps > 0; steps--)
+        {
+            var actor = await process.StartAsync(_id);
+            await actor.PersistAsync([++_serial, .. random.Few(random.OneIn(60) ? 1200 : 2, () => ++_serial)]);
+            if (random.OneIn(2)) await actor.SaveAsync(actor.State);
+            if (random.OneIn(2)) deletedTo = (int)(actor.Incarnation.Snapshot?.SequenceNr ?? 0);
+            await actor.DeleteEventsAsync(deletedTo);
+            exports.Add(new((await process.ExportAsync()).File, actor.State, deletedTo));
+        }
+
+        return exports;
+    }
+
+    private async Task<bool> IsRefusedAsync(List<ExportItem> file)
+    {
+        var before = _target.Revisions;
+        try
+        {
+            await _target.Connect().ImportAsync(file);
+            return false;
+        }
+        catch (InvalidLineException)
+        {
+            _target.Revisions.ShouldBe(before);
+            return true;
+        }
+    }
+
+    private async Task ContinueAsync(Export stored, Export next)
+    {
+        await _target.Connect().ImportAsync(stored.File);
+        var isSameLife = stored.State[0] == next.State[0];
+        var isLonger = next.State.Length > stored.State.Length;
+        var overlaps = Math.Max(stored.DeletedTo, next.DeletedTo) < Math.Min(stored.State.Length, next.State.Length);
+        var isRefused = await IsRefusedAsync(next.File);
+        isRefused.ShouldBe(isSameLife ? next.DeletedTo > stored.State.Length : isLonger || overlaps);
+        (await _target.RecoverAsync(_id)).ShouldBe(isLonger && !isRefused ? next.State : stored.State);
+    }
+
+    /// <summary>No snapshot may hide an edit.</summary>
+    private async Task EditAsync(Export export)
+    {
+        var events = export.File.OfType<ExportedEvent>().ToList();
+        if (events.Count == 0) return;
+        var line = random.Pick(events);
+        var at = export.File.IndexOf(line);
+        var isRemoved = events.Count > 1 && random.OneIn(2);
+        if (isRemoved) export.File.RemoveAt(at);
+        else export.File[at] = Replace(line, ListActor.ToEvent(line.Event.SequenceNr, -1, line.Event.WriterGuid));
+        var import = await _target.Connect().ImportAsync(export.File);
+        var edited = export.State.Select(serial => serial == ListActor.GetSerial(line.Event) ? -1 : serial);
+        (await _target.RecoverAsync(_id)).ShouldBe(edited.Where(serial => !isRemoved || serial != -1));
+        var hasSnapshots = export.File.Exists(item => item is ExportedSnapshot);
+        import.EditedIds.Any().ShouldBe(hasSnapshots);
+        if (!hasSnapshots || line != events[0]) import.IncompleteIds.Count.ShouldBe(isRemoved && line != events[^1] ? 1 : 0);
+    }
+
+    private static ExportedEvent Replace(ExportedEvent line, StoredEvent next) => new(line.Found with { Event = next });
+
+    private async Task SpoilAsync(Export export)
+    {
+        if (export.File.OfType<ExportedEvent>().ToList() is not [_, ..] events) return;
+        var line = random.Pick(events);
+        if (random.OneIn(2))
+        {
+            export.File.Add(random.Pick<ExportItem>(line, new ExportedLoss(_id, "a restore has lost them")));
+        }
+        else
+        {
+            await _target.Connect().ImportAsync(export.File);
+            var stored = line.Event;
+            export.File[export.File.IndexOf(line)] = Replace(line, random.Pick(
+                stored with { Timestamp = 0 }, stored with { Tags = [] }, stored with { Payload = new(0, "", []) }));
+        }
+
+        (await IsRefusedAsync(export.File)).ShouldBeTrue();
+    }
+
+    private async Task InterruptAsync(Export export)
+    {
+        await JournalSite.SucceedsAsync(_target.Connect(_target.Interrupt(16)).ImportAsync(export.File));
+        var recovery = _target.RecoverAsync(_id);
+        var exporting = _target.Connect().ExportAsync(_id);
+        var exportsWell = await JournalSite.SucceedsAsync(exporting) && !(await exporting).HasProblems;
+        (await JournalSite.SucceedsAsync(recovery)).ShouldBe(exportsWell);
+        if (exportsWell && _target.List("h").Count > 0) (await recovery).ShouldBe(export.State);
+        await _target.Connect().ImportAsync(export.File);
+        (await _target.RecoverAsync(_id)).ShouldBe(export.State);
+        _target.List("s").Count.ShouldBe(export.File.Count(item => item is ExportedSnapshot));
+
+        await JournalSite.SucceedsAsync(_target.Connect(_target.Interrupt()).EraseAsync(_id, default));
+        if (await JournalSite.SucceedsAsync(_target.RecoverAsync(_id))) return;
+        (await IsRefusedAsync(export.File)).ShouldBeTrue();
+        (await JournalSite.SucceedsAsync(_target.Connect().ExportAsync(_id))).ShouldBeFalse();
+    }
+
+    private async Task ChangeFileAsync(Export export)
+    {
+        var added = new ExportedEvent(new(0, random.Pick(_id, "other"), ListActor.ToEvent(export.State.Length + 1, -1, "editor")));
+        var process = _target.Connect();
+        var reads = 0;
+        var import = new JournalImport(process.Journal, process.Snapshots, () => reads++ == 0 ? export.File : [.. export.File, added]);
+        (await JournalSite.SucceedsAsync(import.RunAsync(default))).ShouldBeFalse();
+    }
+
+    /// <summary>The id is erased, and an actor begins it again.</summary>
+    private async Task CompeteAsync(Export export)
+    {
+        var expected = export.State;
+        var hook = _target.Overtake(async () =>
+        {
+            await _target.Connect().EraseAsync(_id, default);
+            expected = [.. Enumerable.Range(0, random.Pick(1, export.State.Length, Math.Max(1, export.DeletedTo))).Select(_ => ++_serial)];
+            await (await _target.Connect().StartAsync(_id)).PersistAsync(expected);
+        });
+        try
+        {
+            await _target.Connect(hook).ImportAsync(export.File);
+        }
+        catch (Exception e) when (e is QuorumException or InvalidLineException)
+        {
+            expected.ShouldNotBe(export.State);
+        }
+
+        (await _target.RecoverAsync(_id)).ShouldBe(expected);
+    }
+
+    private sealed record Export(List<ExportItem> File, int[] State, int DeletedTo);
+}
