@@ -93,6 +93,8 @@ internal static class HistorySearch
         };
         Copy(head with { Gaps = gaps }).Gaps.All.ShouldBe(gaps.All.AsEnumerable());
         (Copy(head) with { Gaps = head.Gaps }).ShouldBe(head);
+        var initial = new StateHead(StateHead.FormatWithoutLevel, FeatureLevel.Initial, revision, head.Compacted, head.Live);
+        Copy(initial).ShouldBe(initial);
         var newer = random.Pick(head with { Level = FeatureLevel.Current + 1 }, head with { Format = 99 });
         Should.Throw<NewerFormatException>(() => Copy(newer));
         var impossible = random.Pick(

@@ -63,8 +63,10 @@ internal sealed class IndexDisk
     {
         AddEntry();
         Rig.Store.Files.SealIndex();
+        var keepsRemovals = Index.Older.HasRemovals && Planner.IsBounded && Files.GetFreeBytes() > int.MaxValue;
         var snapshot = Rig.TakeSnapshot();
         Rig.Publish();
+        if (keepsRemovals) Index.Older.HasRemovals.ShouldBeTrue("a snapshot must need no room for the tombstones of a large delete");
         (Index.UnwrittenBytes, Index.WaitingBytes, Index.Older.MemoryBytes, Index.TreeBytes.Sum).ShouldBe((0, 0, 0, 0));
         var unused = Files.Indexes.Where(file => !Rig.Snapshots.RefersTo(file.Number) && file.State != ValueFileState.Open);
         var retired = Files.All.Where(file => file.State == ValueFileState.Retired && !KeepsValueFiles);

@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Index;
@@ -42,7 +43,7 @@ internal sealed class LayerSearch(Random random, IndexDisk disk)
         for (var round = 0; round < 16; round++)
         {
             Change();
-            if (random.OneIn(2)) random.Pick<Action>(disk.Restart, disk.StopMerge, ReadOldView, Measure, Seal)();
+            if (random.OneIn(2)) random.Pick<Action>(disk.Restart, disk.StopMerge, ReadOldView, Measure, Seal, Heal)();
             _work.Check(disk.Rig);
         }
 
@@ -66,6 +67,22 @@ internal sealed class LayerSearch(Random random, IndexDisk disk)
         disk.Index.UnwrittenBytes.ShouldBe(before.UnwrittenBytes);
         disk.Index.Older.MemoryBytes.ShouldBe(before.Older.MemoryBytes + before.TreeBytes.Keys);
         disk.Index.WaitingBytes.ShouldBe(before.WaitingBytes);
+    }
+
+    /// <summary>The index files still name the damaged place, so the snapshot must record the copy.</summary>
+    private void Heal()
+    {
+        disk.Restart();
+        if (disk.Index.Versions().Where(version => version.Reference is not null).ToList() is not [_, ..] stored) return;
+        var version = random.Pick(stored);
+        var files = disk.Rig.Values.Files;
+        var damaged = files.Healed.Resolve(version.Reference!.Value.Location);
+        var copier = new ValueCopier(disk.Rig.Values, _ => { });
+        files.Healed.Add(damaged, copier.Add(version.Value.Span).Location);
+        copier.Complete();
+        copier.Release();
+        disk.Rig.Disk.FlipBit(files.GetPath(ValueFiles.GetNumber(damaged)), (uint)damaged);
+        disk.Restart();
     }
 
     private void ReadOldView()
