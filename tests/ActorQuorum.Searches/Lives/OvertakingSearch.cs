@@ -178,9 +178,15 @@ internal sealed class OvertakingSearch(Random random)
 
     private async Task<bool> CheckRestoredAsync()
     {
-        var recovery = _site.RecoverAsync(_id);
+        var recovery = _site.Connect().StartAsync(_id);
         var recovers = await JournalSite.SucceedsAsync(recovery);
-        if (recovers) RequireTrue(await recovery);
+        if (recovers)
+        {
+            var actor = await recovery;
+            RequireTrue(actor.State);
+            actor.Incarnation.Head.ShouldBe(actor.State.Length);
+        }
+
         await JournalSite.SucceedsAsync(ExportAsync(_site.Connect(), random.Pick(_id, null)));
         return recovers;
     }
