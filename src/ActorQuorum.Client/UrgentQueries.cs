@@ -1,4 +1,3 @@
-using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Commands;

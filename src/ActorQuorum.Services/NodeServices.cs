@@ -55,7 +55,6 @@ internal sealed record ServiceHost(MemoryBudget Budget, ServerInstruments Instru
 internal sealed class NodeServices : IDisposable
 {
     private readonly IQuorumNode _node;
-    private readonly LimitOptions _limits;
     private readonly ServiceHost _host;
     private readonly AnswerMemory _memory;
     private readonly WatchServiceOptions _watches;
@@ -65,7 +64,6 @@ internal sealed class NodeServices : IDisposable
     public NodeServices(IQuorumNode node, LimitOptions limits, ServerOptions server, ServiceHost host)
     {
         _node = node;
-        _limits = limits;
         _host = host;
         _memory = new(host.Budget, host.Time);
         Startup = new(node, limits.RequestTimeout, host.Time);

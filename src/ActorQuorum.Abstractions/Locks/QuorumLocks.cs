@@ -1,4 +1,3 @@
-using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;

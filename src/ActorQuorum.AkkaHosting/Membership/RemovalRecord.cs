@@ -1,4 +1,3 @@
-using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.AkkaHosting.Membership;

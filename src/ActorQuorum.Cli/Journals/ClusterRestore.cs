@@ -1,7 +1,6 @@
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.Platform.LocalFiles;

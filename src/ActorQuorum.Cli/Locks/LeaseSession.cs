@@ -8,7 +8,6 @@ using ActorQuorum.Locks;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
-using Grpc.Core;
 
 namespace ActorQuorum.Cli.Locks;
 

@@ -1,7 +1,5 @@
 using ActorQuorum.Client.Calls;
-using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
-using Grpc.Core;
 
 namespace ActorQuorum.Client.Sessions;
 

@@ -1,9 +1,7 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
-using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
-using Grpc.Core;
 
 namespace ActorQuorum.Client.Sessions;
 

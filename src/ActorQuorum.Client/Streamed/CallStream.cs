@@ -1,4 +1,3 @@
-using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;

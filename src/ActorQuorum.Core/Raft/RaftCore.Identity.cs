@@ -158,6 +158,9 @@ internal sealed partial class RaftCore
     private void LearnFounders(Introduction introduction)
     {
         if (introduction.View.IsEmpty) return;
+
+        // This node has prepared a list with the sender's next data directory, and the others may found the cluster with that one.
+        if (introduction.Incarnation < PreparedIncarnation(introduction.From)) return;
         foreach (var member in introduction.View)
             if (member.Id == Self && member.Incarnation == _options.Incarnation)
             {

@@ -1,5 +1,3 @@
-using ActorQuorum.Core.Raft.Turns;
-
 namespace ActorQuorum.Core.Raft;
 
 /// <content>The core has no clock, so timers are deadlines that are checked on each tick.</content>

@@ -132,13 +132,17 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             if (isOvertaken || (lacksAll && attempt < MaxAttempts)) continue;
             if (lacksAll) Problems[persistenceId] = "its snapshots are incomplete, or keep changing. Stop its actor, and export it again";
             var missingTo = progress.GetMissingTo(record);
-            if (chain.Problem is null && missingTo > Math.Max(record.DeletedTo, progress.NewestSnapshot)
-                && await DeleteNotes.FindLossAsync(place.View, place.Id, cancellationToken).AnyContext() is { } loss)
+            if (chain.Problem is null && await FindLossAsync(place, record, progress, cancellationToken).AnyContext() is { } loss)
                 chain = new(chain.Stretches, missingTo, loss);
             if (Describe(persistenceId, record, chain, progress) is { } last) yield return last;
             yield break;
         }
     }
+
+    private Task<QuorumException?> FindLossAsync(IdPlace place, IdRecord record, Progress progress, CancellationToken cancellationToken) =>
+        progress.GetMissingTo(record) > Math.Max(record.DeletedTo, progress.NewestSnapshot)
+            ? DeleteNotes.FindLossAsync(place.View, place.Id, cancellationToken)
+            : DeleteNotes.FindMovedLossAsync(place, Math.Max(progress.NewestSnapshot, 0), snapshots.Router.Keys.Prefix, cancellationToken);
 
     /// <summary>A restore can bring back an event that was deleted when the export passed it, and lose the snapshot in its place.</summary>
     private async Task<bool> HasReturnedAsync(IdPlace place, EventChain chain, long sequenceNr, CancellationToken cancellationToken)

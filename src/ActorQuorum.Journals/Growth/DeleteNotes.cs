@@ -41,6 +41,31 @@ internal static class DeleteNotes
         return null;
     }
 
+    /// <summary>
+    /// Does the same for an earlier release's delete that a move has copied into the record. The move sees neither the new owner's
+    /// snapshots nor those under another prefix, so that record can lack its need for one.
+    /// </summary>
+    public static async Task<QuorumException?> FindMovedLossAsync(
+        IdPlace place, long snapshotAt, string? snapshotPrefix, CancellationToken cancellationToken)
+    {
+        var (view, part, id, record) = place;
+        if (record.NeedsSnapshot || record.DeletedWriter != 0 || snapshotAt >= record.DeletedTo) return null;
+        if (place.IsAtOwner && (snapshotPrefix is null || snapshotPrefix == part.Keys.Prefix)) return null;
+        if (await FindLossAsync(view, id, cancellationToken).AnyContext() is { } loss) return loss;
+        if (record.Earlier is not { } earlier) return null;
+
+        // The move has also stored the delete where it found it. A restore from before that can have lost the snapshot.
+        foreach (var former in view.GetChain(id).Skip(1))
+        {
+            var (stored, _) = await new StoreReader(former.Urgent).GetAsync(former.Keys.Head(id), cancellationToken).AnyContext();
+            var found = IdRecord.Decode(stored);
+            var isOriginal = earlier.AreIn(found) && found.Earlier?.Head != found.Head;
+            if (isOriginal && found.DeletedTo >= Math.Min(record.DeletedTo, earlier.Head)) return null;
+        }
+
+        return RecordErrors.MissingSnapshot(record.DeletedTo);
+    }
+
     private static async Task<long> SendAsync(JournalPart part, DeleteNote note, CancellationToken cancellationToken)
     {
         var answer = await part.Other.TrySendAsync(CommandKind.NoteDelete, note.Encode(), cancellationToken).AnyContext();

@@ -63,7 +63,7 @@ internal sealed class IdRecovery
         if (first > to) yield break;
 
         // Events without a gap that end with the record's writer are its events. Any others may have changed during the reads.
-        var isProven = !hasGap && last.SequenceNr == to && (to < record.Head || record.Writer == 0 || record.Writer == last.Writer);
+        var isProven = !hasGap && last.SequenceNr == to && (to < record.Head || record.Writer == last.Writer);
         if (!isProven || _unchecked is not null)
         {
             var now = await _reader.ReadAgainAsync(_place, first, cancellationToken).AnyContext() ?? throw RecordErrors.Changed();
@@ -92,6 +92,9 @@ internal sealed class IdRecovery
         var lacksSnapshot = record.NeedsSnapshot && _actor.HasSoughtSnapshot && (snapshot?.SequenceNr ?? 0) < record.DeletedTo;
         if (lacksSnapshot && !await _reader.IsSnapshotDeletedAsync(_place, cancellationToken).AnyContext())
             throw RecordErrors.MissingSnapshot(record.DeletedTo, _place.View.Map is null ? null : _place.View.GetOwner(_place.Id).Name);
+        var snapshotAt = snapshot?.SequenceNr ?? 0;
+        var loss = await DeleteNotes.FindMovedLossAsync(_place, snapshotAt, _actor.SnapshotPrefix, cancellationToken).AnyContext();
+        if (loss is not null) throw loss;
         if (snapshot?.Basis is not { } basis) return;
 
         // The program has changed to a new journal, and has kept its snapshots.

@@ -24,6 +24,9 @@ internal sealed class Incarnation(string persistenceId)
     /// <summary>Whether the actor has asked for its latest snapshot, so that it would have got any.</summary>
     public bool HasSoughtSnapshot { get; set; }
 
+    /// <summary>The key prefix of the snapshot store that the actor has asked.</summary>
+    public string? SnapshotPrefix { get; set; }
+
     /// <summary>The snapshot that the actor has loaded or saved last, unless this process has deleted it.</summary>
     public KnownSnapshot? Snapshot
     {

@@ -21,6 +21,7 @@ internal sealed class IndexMerge(
 
     private readonly Feeds<IEnumerable<FoundEvent>> _feeds = new(cancellationToken, view.Outdated);
     private readonly List<int> _waiting = view.FindClusters(start.Slices);
+    private readonly int _clusters = view.FindClusters(start.Slices).Count;
     private readonly HashSet<int> _caughtUp = [];
     private readonly List<SliceMove> _moves = view.Map is { } map ? [.. map.Moves.Take(map.SealedMoves)] : [];
 
@@ -29,7 +30,7 @@ internal sealed class IndexMerge(
     /// <summary>Whether the query has returned events. Nobody knows then which of them its reader has handled.</summary>
     public bool HasReturned { get; set; }
 
-    /// <summary>Whether an empty list is returned whenever a cluster has no more events.</summary>
+    /// <summary>Whether an empty list is returned whenever a cluster has no more events, once each has caught up.</summary>
     public bool ReportsCatchingUp { get; init; }
 
     /// <inheritdoc cref="Feeds{T}.IsOutdated"/>
@@ -59,7 +60,7 @@ internal sealed class IndexMerge(
             List<FoundEvent> events = [.. page];
             if (events.Count > 0) return Advance(events);
             _caughtUp.Add(_feeds.Key);
-            if (ReportsCatchingUp) return events;
+            if (ReportsCatchingUp && _caughtUp.Count == _clusters) return events;
         }
     }
 

@@ -31,18 +31,20 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     {
         await FindMapAsync(cancellationToken).AnyContext();
         await using var watching = IsLive ? Router.Watch.Use() : null;
+        EventMark returned = default;
         while (from <= to)
         {
             var view = Router.Current!;
             await using var feeds = new Feeds<IEnumerable<FoundEvent>>(cancellationToken, view.Outdated);
-            feeds.Add(0, token => ByPersistenceIdAsync(view, persistenceId, from, to, token));
+            feeds.Add(0, token => ByPersistenceIdAsync(view, persistenceId, from, to, returned, token));
             IEnumerable<FoundEvent>? page = null;
             while (await TryAsync(async () => page = await feeds.NextAsync().AnyContext(), cancellationToken).AnyContext())
             {
                 if (feeds.IsOutdated) break;
                 if (page is null) yield break;
                 List<FoundEvent> events = [.. page];
-                if (events is [.., var last]) from = last.Event.SequenceNr + 1;
+                if (events is [.., var last]) returned = new(last.Event.SequenceNr, last.Event.Writer);
+                from = Math.Max(from, returned.SequenceNr + 1);
                 yield return events;
             }
         }
@@ -144,7 +146,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     };
 
     private async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
-        JournalView view, string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
+        JournalView view, string persistenceId, long from, long to, EventMark returned,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var id = KeyName.Of(persistenceId);
         var owner = Open(view, view.GetOwner(id));
@@ -152,6 +155,15 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         {
             var reader = new ChainReader(Router, isUrgent: false) { ToleratesHoles = ToleratesHoles };
             var place = await reader.FindAsync(id, cancellationToken).AnyContext();
+            // Accepting a restored cluster changes the map, so the query begins again here.
+            if (IsLive && !await reader.HasAsync(place, returned, cancellationToken).AnyContext())
+            {
+                throw new UnknownOffsetException(
+                    $"'{persistenceId}' was erased or restored, so it may now have other events up to number {returned.SequenceNr}. "
+                    + "Read it from the start.",
+                    returned.SequenceNr, resumeOffset: 0);
+            }
+
             var highest = place.Record.Head;
             await foreach (var page in reader.ReadAsync(place, from, Math.Min(to, highest), cancellationToken).AnyContext())
                 yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
 using Grpc.Core;

@@ -1,4 +1,3 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Node;
 
 namespace ActorQuorum.Server.Calls;

@@ -1,6 +1,5 @@
 using System.Net.Sockets;
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Requests;
 using ActorQuorum.RoleScripting;

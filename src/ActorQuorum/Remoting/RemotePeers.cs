@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;

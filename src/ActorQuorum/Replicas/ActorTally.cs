@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform.Metrics;
 

@@ -1,7 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Log;

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Views;

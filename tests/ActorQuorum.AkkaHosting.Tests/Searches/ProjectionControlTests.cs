@@ -1,6 +1,5 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;

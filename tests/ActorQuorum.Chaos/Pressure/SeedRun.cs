@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using ActorQuorum.Proofs.Loads;
-using ActorQuorum.Proofs.Pressure;
 using Grpc.Core;
 
 namespace ActorQuorum.Chaos.Pressure;

@@ -1,5 +1,3 @@
-using ActorQuorum.Core.Raft.Turns;
-
 namespace ActorQuorum.Core.Tests.Harness;
 
 /// <summary>Clusters whose logs start after a snapshot.</summary>

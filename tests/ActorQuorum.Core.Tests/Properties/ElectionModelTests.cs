@@ -1,4 +1,3 @@
-using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Properties;

@@ -1,5 +1,4 @@
 using System.Text;
-using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Tests.TraceRunner;
 

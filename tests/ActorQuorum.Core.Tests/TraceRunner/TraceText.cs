@@ -1,5 +1,4 @@
 using System.Text;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;

@@ -1,4 +1,3 @@
-using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 

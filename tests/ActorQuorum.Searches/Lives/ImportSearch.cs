@@ -1,6 +1,5 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Ids;
 using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches.Lives;

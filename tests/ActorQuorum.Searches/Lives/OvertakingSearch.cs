@@ -1,6 +1,5 @@
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Growth;
-using ActorQuorum.Journals.Ids;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Tests.Searches;

@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Client;
-using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Client.Watches;
 using ActorQuorum.Configuration;

@@ -1,7 +1,5 @@
 using ActorQuorum.Client.Transport;
-using ActorQuorum.Etcd;
 using ActorQuorum.Server.Tests.Clients;
-using ActorQuorum.Tests.Common;
 using Grpc.Core;
 using Grpc.Net.Client;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories;

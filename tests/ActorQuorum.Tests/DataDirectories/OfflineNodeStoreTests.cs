@@ -1,5 +1,4 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;

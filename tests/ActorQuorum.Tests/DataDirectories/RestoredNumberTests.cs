@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform;

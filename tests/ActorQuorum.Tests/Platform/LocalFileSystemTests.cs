@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Durability.Log;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;

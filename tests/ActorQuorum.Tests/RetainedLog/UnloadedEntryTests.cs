@@ -1,7 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;

@@ -1,5 +1,4 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;

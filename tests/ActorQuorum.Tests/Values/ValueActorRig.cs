@@ -1,7 +1,6 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Upkeep;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform;

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.AkkaHosting.Persistence.Journal;
 using ActorQuorum.Commands;
-using ActorQuorum.Journals;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;

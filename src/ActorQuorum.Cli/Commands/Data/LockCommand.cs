@@ -1,12 +1,9 @@
 using System.CommandLine;
 using System.Globalization;
-using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Locks;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Locks;
-using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Commands.Data;
 

@@ -2,7 +2,6 @@ using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform.LocalFiles;
 

@@ -1,5 +1,4 @@
 using ActorQuorum.Core;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;

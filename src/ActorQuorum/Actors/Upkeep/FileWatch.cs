@@ -1,5 +1,4 @@
 using ActorQuorum.Actors.Snapshots;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;

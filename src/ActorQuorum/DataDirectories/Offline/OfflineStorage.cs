@@ -10,7 +10,7 @@ namespace ActorQuorum.DataDirectories.Offline;
 
 /// <summary>
 /// The snapshot and the log of a stopped node. Large values and most commands stay in their files until they are copied. Unlike
-/// <see cref="LiveStorage"/>, it writes no value files, because the operator may only want to look.
+/// <see cref="Live.LiveStorage"/>, it writes no value files, because the operator may only want to look.
 /// </summary>
 internal sealed class OfflineStorage : IDisposable
 {

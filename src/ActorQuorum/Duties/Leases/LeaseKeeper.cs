@@ -73,7 +73,7 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
     public Hold? Admit(Request request)
     {
         if (!context.IsLeading) return null;
-        if (request.Kind != RequestKind.Lease) return null;
+        if (request.Kind != RequestKind.Lease) return GrantsRevokedId(request) ? s_waitForLog : null;
         if (!KeepsLeases) return s_waitForLog;
         if (ReadId(request, out var kind) is not { } id) return null;
         request.IsRoutine = kind == CommandKind.LeaseKeepAlive && _leases.Count >= context.Node.Options.Limits.ManyLeases
@@ -127,6 +127,11 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
         && LeaseFields.Read(message, out var fields) is null
             ? fields.Id
             : null;
+
+    /// <summary>The old lease can expire until its revoke is applied, and that expiry would remove a new lease with the same id.</summary>
+    private bool GrantsRevokedId(Request request) =>
+        _revokes.Count > 0 && Command.TryDecode(request.Payload, out var kind, out var message) && kind == CommandKind.LeaseGrant
+        && LeaseFields.Read(message, out var grant) is null && _revokes.ContainsValue(grant.GrantedId);
 
     private void Start()
     {

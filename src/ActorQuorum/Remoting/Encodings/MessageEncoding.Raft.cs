@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Remoting.Messages;

@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;

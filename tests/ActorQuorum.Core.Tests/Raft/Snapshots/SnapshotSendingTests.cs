@@ -1,4 +1,3 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;

@@ -2,8 +2,6 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Locks;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Server.Etcd.Wire.V3Lock;
-using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 

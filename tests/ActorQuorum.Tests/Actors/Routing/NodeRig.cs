@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Routing;
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Duties;
