@@ -45,7 +45,7 @@ internal sealed record Search(string Kind, string Name, Action Run)
         ("damage", 4, seed => new DamageSearch().Damage_is_never_taken_for_data((int)seed)),
         ("journal", 48, seed => new JournalSearch().The_journal_equals_its_model((int)seed).GetAwaiter().GetResult()),
         ("losses", 6, seed => new JournalLossSearch().Lost_keys_and_wrong_files_give_no_wrong_state((int)seed).GetAwaiter().GetResult()),
-        ("restores", 8, seed => new JournalRestoreSearch().A_restore_loses_only_what_its_backup_lacks((int)seed).GetAwaiter().GetResult()),
+        ("restores", 8, seed => new JournalRestoreSearch().A_restore_loses_only_what_its_backup_lacks((int)seed)),
         .. from type in typeof(Search).Assembly.GetTypes()
            from method in type.GetMethods()
            from kind in method.GetCustomAttributes<SearchKindAttribute>()

@@ -114,7 +114,11 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 
             var later = await FindAsync(persistenceId, cancellationToken).AnyContext();
             var hasBegunAgain = later.Part == place.Part && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
-            if (hasBegunAgain || later.Record.Head < record.Head) throw Fail(persistenceId, RecordErrors.Changed());
+
+            // In another cluster, only the writer of the last event shows a new life.
+            var hasOtherEnd = later.Part != place.Part && later.Record.Writer != record.Writer
+                && progress.Last.SequenceNr == record.Head && progress.Last.Writer != record.Writer && record.Writer != 0;
+            if (hasBegunAgain || hasOtherEnd || later.Record.Head < record.Head) throw Fail(persistenceId, RecordErrors.Changed());
             var lacksSnapshot = record.NeedsSnapshot && progress.NewestSnapshot < record.DeletedTo;
             if (lacksSnapshot && await _reader.IsSnapshotDeletedAsync(place, cancellationToken).AnyContext())
             {
@@ -141,8 +145,8 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 
     private Task<QuorumException?> FindLossAsync(IdPlace place, IdRecord record, Progress progress, CancellationToken cancellationToken) =>
         progress.GetMissingTo(record) > Math.Max(record.DeletedTo, progress.NewestSnapshot)
-            ? DeleteNotes.FindLossAsync(place.View, place.Id, cancellationToken)
-            : DeleteNotes.FindMovedLossAsync(place, Math.Max(progress.NewestSnapshot, 0), snapshots.Router.Keys.Prefix, cancellationToken);
+            ? DeleteNotes.FindLossAsync(place, snapshots.Router.Current, cancellationToken)
+            : DeleteNotes.FindMovedLossAsync(place, Math.Max(progress.NewestSnapshot, 0), snapshots.Router.Current, cancellationToken);
 
     /// <summary>A restore can bring back an event that was deleted when the export passed it, and lose the snapshot in its place.</summary>
     private async Task<bool> HasReturnedAsync(IdPlace place, EventChain chain, long sequenceNr, CancellationToken cancellationToken)

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
@@ -41,17 +42,22 @@ internal static class DeleteNotes
         return null;
     }
 
+    /// <summary>Also asks a snapshot store with a prefix of its own, which has the notes of its deletes.</summary>
+    public static async Task<QuorumException?> FindLossAsync(IdPlace place, JournalView? snapshots, CancellationToken cancellationToken) =>
+        await FindLossAsync(place.View, place.Id, cancellationToken).AnyContext()
+        ?? (HasOwnPrefix(snapshots, place) ? await FindLossAsync(snapshots, place.Id, cancellationToken).AnyContext() : null);
+
     /// <summary>
     /// Does the same for an earlier release's delete that a move has copied into the record. The move sees neither the new owner's
     /// snapshots nor those under another prefix, so that record can lack its need for one.
     /// </summary>
     public static async Task<QuorumException?> FindMovedLossAsync(
-        IdPlace place, long snapshotAt, string? snapshotPrefix, CancellationToken cancellationToken)
+        IdPlace place, long snapshotAt, JournalView? snapshots, CancellationToken cancellationToken)
     {
-        var (view, part, id, record) = place;
+        var (view, _, id, record) = place;
         if (record.NeedsSnapshot || record.DeletedWriter != 0 || snapshotAt >= record.DeletedTo) return null;
-        if (place.IsAtOwner && (snapshotPrefix is null || snapshotPrefix == part.Keys.Prefix)) return null;
-        if (await FindLossAsync(view, id, cancellationToken).AnyContext() is { } loss) return loss;
+        if (place.IsAtOwner && !HasOwnPrefix(snapshots, place)) return null;
+        if (await FindLossAsync(place, snapshots, cancellationToken).AnyContext() is { } loss) return loss;
         if (record.Earlier is not { } earlier) return null;
 
         // The move has also stored the delete where it found it. A restore from before that can have lost the snapshot.
@@ -65,6 +71,9 @@ internal static class DeleteNotes
 
         return RecordErrors.MissingSnapshot(record.DeletedTo);
     }
+
+    private static bool HasOwnPrefix([NotNullWhen(true)] JournalView? snapshots, IdPlace place) =>
+        snapshots is not null && snapshots.Parts[0].Keys.Prefix != place.Part.Keys.Prefix;
 
     private static async Task<long> SendAsync(JournalPart part, DeleteNote note, CancellationToken cancellationToken)
     {

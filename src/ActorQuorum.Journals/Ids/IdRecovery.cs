@@ -93,7 +93,7 @@ internal sealed class IdRecovery
         if (lacksSnapshot && !await _reader.IsSnapshotDeletedAsync(_place, cancellationToken).AnyContext())
             throw RecordErrors.MissingSnapshot(record.DeletedTo, _place.View.Map is null ? null : _place.View.GetOwner(_place.Id).Name);
         var snapshotAt = snapshot?.SequenceNr ?? 0;
-        var loss = await DeleteNotes.FindMovedLossAsync(_place, snapshotAt, _actor.SnapshotPrefix, cancellationToken).AnyContext();
+        var loss = await DeleteNotes.FindMovedLossAsync(_place, snapshotAt, _actor.SnapshotView, cancellationToken).AnyContext();
         if (loss is not null) throw loss;
         if (snapshot?.Basis is not { } basis) return;
 
@@ -112,6 +112,6 @@ internal sealed class IdRecovery
     {
         var chain = await _reader.FindChainAsync(_place, start, start, cancellationToken).AnyContext();
         if (chain.Stretches is not [var oldest] || oldest.Part.Name == _place.View.GetOwner(_place.Id).Name) return;
-        if (await DeleteNotes.FindLossAsync(_place.View, _place.Id, cancellationToken).AnyContext() is { } loss) throw loss;
+        if (await DeleteNotes.FindLossAsync(_place, _actor.SnapshotView, cancellationToken).AnyContext() is { } loss) throw loss;
     }
 }

@@ -24,8 +24,8 @@ internal sealed class Incarnation(string persistenceId)
     /// <summary>Whether the actor has asked for its latest snapshot, so that it would have got any.</summary>
     public bool HasSoughtSnapshot { get; set; }
 
-    /// <summary>The key prefix of the snapshot store that the actor has asked.</summary>
-    public string? SnapshotPrefix { get; set; }
+    /// <summary>The clusters of the snapshot store, once the actor has asked it.</summary>
+    public JournalView? SnapshotView { get; set; }
 
     /// <summary>The snapshot that the actor has loaded or saved last, unless this process has deleted it.</summary>
     public KnownSnapshot? Snapshot

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
@@ -98,10 +99,15 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         if (redirect.Result != AppendResult.EarlierHead) return false;
         try
         {
-            var earlier = (await IdPlace.FindAsync(router, view, write.Id, isUrgent: true, write.CancellationToken).AnyContext()).Record;
+            var place = await IdPlace.FindAsync(router, view, write.Id, isUrgent: true, write.CancellationToken).AnyContext();
+            var earlier = place.Record;
             var isKnown = earlier.Head == write.KnownHighest && earlier.Head >= earlier.ImportedTo && !earlier.IsErasing
                 && (earlier.Writer == 0 || (write.KnownWriter ?? earlier.Writer) == earlier.Writer);
             if (!isKnown) write.Refuse(earlier);
+
+            // A head alone would also fit another life, which a restore can bring back. The moved record names the writer too.
+            if (isKnown && !place.IsAtOwner && earlier.Writer != 0)
+                await new RecordMover(router).TryMoveAsync(view, write.Id, write.CancellationToken).AnyContext();
             return isKnown;
         }
         catch (StaleRouteException)

@@ -36,7 +36,7 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
             var found = await LoadAsync(view, actor.PersistenceId, criteria, cancellationToken).AnyContext();
             actor.Snapshot = found?.Snapshot;
             actor.HasSoughtSnapshot = criteria == SnapshotCriteria.All;
-            actor.SnapshotPrefix = Router.Keys.Prefix;
+            actor.SnapshotView = view;
             return found;
         },
         cancellationToken);

@@ -25,7 +25,10 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
             var doomed = await snapshots.ListLightAsync(view, _id, criteria, cancellationToken).AnyContext();
             var kept = FindKept(criteria);
             var takesNewest = doomed.Exists(listed => listed.SequenceNr >= (kept?.SequenceNr ?? 0));
-            if (takesNewest && actor?.Journal is not null)
+
+            // A restore of one cluster can lose the events of a snapshot that another one keeps.
+            var spansClusters = kept is not null && doomed.Exists(listed => !kept.IsIn(listed.Part));
+            if ((takesNewest || spansClusters) && actor?.Journal is not null)
             {
                 var (_, limit) = await actor.RequireForDeleteAsync(view: null, cancellationToken).AnyContext();
                 criteria = criteria with { MaxSequenceNr = Math.Min(criteria.MaxSequenceNr, limit) };
@@ -55,7 +58,8 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         var isSettled = owner.Share?.IsSettled(Slices.Of(_id)) == true;
         var condition = kept?.IsIn(part) == true ? Txn.CreatedAt(part.Keys.Snapshot(_id, kept.SequenceNr), kept.CreatedAt) : null;
         if (kept is not null && condition is null) await kept.RequireAsync(_id, cancellationToken).AnyContext();
-        if (part != owner && (!isSettled || await IsSnapshotBesideAsync(view, part, cancellationToken).AnyContext()))
+        var hasOwnPrefix = actor?.Journal is { } journal && journal.Keys.Prefix != part.Keys.Prefix;
+        if (part != owner && (!isSettled || hasOwnPrefix || await IsSnapshotBesideAsync(view, part, cancellationToken).AnyContext()))
             await DeleteNotes.WriteAsync(view, part, _id, cancellationToken).AnyContext();
         foreach (var listed in doomed)
         {

@@ -6,6 +6,8 @@ using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Stores;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Journals;
 using ActorQuorum.Tests.Journals.Slicing;
 
@@ -20,16 +22,20 @@ public sealed class JournalRestoreSearch : ActorsRig
     private readonly List<string> _clusters = ["first"];
     private readonly List<int[]> _states = [[]];
     private readonly List<(string Cluster, JournalRig Backup)> _backups = [];
+    private readonly List<string> _steps = [];
     private Random _random = null!;
     private int _serial;
 
     [Theory]
     [Trait("Length", "medium")]
     [InlineData(1)]
-    public async Task A_restore_loses_only_what_its_backup_lacks(int seed)
+    public void A_restore_loses_only_what_its_backup_lacks(int seed)
     {
         var random = new Random(seed);
-        for (var round = 0; round < 40; round++) await new JournalRestoreSearch { _random = random }.RunAsync();
+
+        // After an error, a router asks its clusters again later. With a real timer, that would disturb any later step.
+        for (var round = 0; round < 40; round++)
+            new SimulatedCluster(1, (ulong)seed).Run(_ => new JournalRestoreSearch { _random = random }.RunAsync(), withinSeconds: 3000);
     }
 
     private async Task RunAsync()
@@ -40,8 +46,10 @@ public sealed class JournalRestoreSearch : ActorsRig
         Rig["first"].KnowsRecords = true;
         for (var steps = _random.Next(16); steps > 0 || _clusters.Count == 1; steps--)
         {
-            await _random.Pick<Func<Task>>(WriteAsync, WriteAsync, WriteAsync, TrimAsync, EraseAsync, GrowAsync, MoveAsync, ReadAsync)();
-            (await RecoverAsync()).ShouldBe(_states[^1]);
+            var step = _random.Pick<Func<Task>>(WriteAsync, WriteAsync, WriteAsync, TrimAsync, EraseAsync, GrowAsync, MoveAsync, ReadAsync);
+            await step();
+            _steps.Add($"{step.Method.Name} [{string.Join(' ', _states[^1])}]");
+            (await RecoverAsync()).ShouldBe(_states[^1], string.Join(", ", _steps));
             var cluster = _random.Pick(_clusters);
             _backups.Add((cluster, SaveBackup(cluster)));
         }
@@ -93,7 +101,8 @@ public sealed class JournalRestoreSearch : ActorsRig
     {
         var readsLeft = _random.Next(12);
         var asked = Rig[_random.Pick(_clusters)];
-        asked.BeforeRead = _ => readsLeft-- == 0 ? LiveAgainAsync() : Task.CompletedTask;
+        var isErasure = new AsyncLocal<bool> { Value = true };
+        asked.BeforeRead = _ => isErasure.Value && readsLeft-- == 0 ? LiveAgainAsync() : Task.CompletedTask;
         var error = await Record.ExceptionAsync(() => Connect().EraseAsync(Id, default));
         readsLeft = -1;
         error?.ShouldBeOfType<QuorumException>();
@@ -144,7 +153,8 @@ public sealed class JournalRestoreSearch : ActorsRig
         var readsLeft = _random.Next(10);
         var name = $"c{_clusters.Count}";
         var asked = Rig[_random.Pick(_clusters)];
-        asked.BeforeRead = _ => readsLeft-- == 0 ? Rig.AddAsync(name, _clusters[^1]) : Task.CompletedTask;
+        var isReader = new AsyncLocal<bool> { Value = true };
+        asked.BeforeRead = _ => isReader.Value && readsLeft-- == 0 ? Rig.AddAsync(name, _clusters[^1]) : Task.CompletedTask;
         (await read()).ShouldBe(expected);
         asked.BeforeRead = _ => Task.CompletedTask;
         if (readsLeft < 0) _clusters.Add(name);

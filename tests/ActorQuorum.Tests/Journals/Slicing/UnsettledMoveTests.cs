@@ -2,6 +2,7 @@ using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Proofs.JournalOperators;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
 
@@ -16,8 +17,7 @@ public sealed class UnsettledMoveTests : ActorsRig
     {
         var actor = await PersistAsync(1, 2);
         await actor.SnapshotAsync(keptEvents);
-        await AddWithoutRecordsAsync("b", relieves: "first");
-        await actor.PersistAsync([1, 2, 3]);
+        await ContinueWithoutRecordAsync(actor, "b", relieves: "first", [1, 2, 3]);
         if (movesAgain) await Rig.AddAsync("c", relieves: "b");
 
         (await RecoverAsync()).ShouldBe([1, 2, 3]);
@@ -31,8 +31,7 @@ public sealed class UnsettledMoveTests : ActorsRig
         await Rig.AddAsync("b");
         await actor.PersistAsync([1, 2, 3]);
         await Rig.Start().DeleteAsync(Id, 1);
-        await AddWithoutRecordsAsync("c", relieves: "b");
-        await actor.PersistAsync([1, 2, 3, 4]);
+        await ContinueWithoutRecordAsync(actor, "c", relieves: "b", [1, 2, 3, 4]);
 
         (await RecoverAsync()).ShouldBe([2, 3, 4]);
         (await QueryAsync()).ShouldBe([2, 3, 4]);
@@ -57,8 +56,7 @@ public sealed class UnsettledMoveTests : ActorsRig
     public async Task A_recovery_fails_if_a_restore_to_that_time_has_lost_the_snapshot()
     {
         var actor = await PersistAsync(1, 2);
-        await AddWithoutRecordsAsync("b", relieves: "first");
-        await actor.PersistAsync([1, 2, 3]);
+        await ContinueWithoutRecordAsync(actor, "b", relieves: "first", [1, 2, 3]);
         var backup = SaveBackup("b");
         await actor.SnapshotAsync(keptEvents: 0);
 
@@ -73,8 +71,7 @@ public sealed class UnsettledMoveTests : ActorsRig
         var actor = await PersistAsync(1, 2);
         await actor.SnapshotAsync(keptEvents: 0);
         var first = SaveBackup("first");
-        await AddWithoutRecordsAsync("b", relieves: "first");
-        await actor.PersistAsync([1, 2, 3]);
+        await ContinueWithoutRecordAsync(actor, "b", relieves: "first", [1, 2, 3]);
         var second = SaveBackup("b");
         await new RecordMover(Connect().Journal).SettleAsync(default);
         await RestoreAsync("first", first);
@@ -97,8 +94,7 @@ public sealed class UnsettledMoveTests : ActorsRig
         var recovery = await IdRecovery.BeginAsync(Connect().Journal, new(Id), default);
 
         await actor.SnapshotAsync(keptEvents: 0);
-        await AddWithoutRecordsAsync("c", relieves: "b");
-        await actor.PersistAsync([1, 2, 3, 4, 5]);
+        await ContinueWithoutRecordAsync(actor, "c", relieves: "b", [1, 2, 3, 4, 5]);
 
         (await FailAsync(recovery.ReplayAsync(4, 4, default).ToListAsync().AsTask())).ShouldStartWith("another writer has deleted");
     }
@@ -110,8 +106,7 @@ public sealed class UnsettledMoveTests : ActorsRig
         await actor.SnapshotAsync(keptEvents: 0);
         await Rig.AddAsync("b");
         await actor.PersistAsync([1, 2, 3]);
-        await AddWithoutRecordsAsync("c", relieves: "b");
-        await actor.PersistAsync([1, 2, 3, 4]);
+        await ContinueWithoutRecordAsync(actor, "c", relieves: "b", [1, 2, 3, 4]);
 
         (await RecoverAsync()).ShouldBe([1, 2, 3, 4]);
     }
@@ -123,8 +118,7 @@ public sealed class UnsettledMoveTests : ActorsRig
     {
         var actor = await PersistAsync(1, 2);
         if (hadSnapshot) await actor.SnapshotAsync(keptEvents: 0);
-        await AddWithoutRecordsAsync("b", relieves: "first");
-        await actor.PersistAsync([1, 2, 3]);
+        await ContinueWithoutRecordAsync(actor, "b", relieves: "first", [1, 2, 3]);
         if (hadSnapshot) await new SnapshotDeleter(Connect().Snapshots, Id, actor: null).DeleteAsync(SnapshotCriteria.All, default);
         else await Rig.Start().DeleteAsync(Id, 2);
 
@@ -166,6 +160,30 @@ public sealed class UnsettledMoveTests : ActorsRig
         };
 
         (await QueryAsync(reader)).ShouldBe([2, 3]);
+    }
+
+    [Fact]
+    public async Task A_continued_id_is_not_joined_with_an_erased_life_of_the_same_length()
+    {
+        await PersistAsync(1, 2);
+        var backup = SaveBackup("first");
+        await Connect().EraseAsync(Id, default);
+        var actor = await PersistAsync(3, 4);
+        await AddWithoutRecordsAsync("b", relieves: "first");
+        await actor.PersistAsync([3, 4, 5]);
+
+        await RestoreAsync("first", backup);
+
+        (await FailAsync(RecoverAsync())).ShouldContain("'first'");
+    }
+
+    /// <summary>Writes as version 0.11 does, which leaves the record behind.</summary>
+    private async Task ContinueWithoutRecordAsync(SimulatedActor actor, string name, string relieves, int[] state)
+    {
+        await AddWithoutRecordsAsync(name, relieves);
+        Rig[relieves].KnowsRecords = false;
+        await actor.PersistAsync(state);
+        Rig[relieves].KnowsRecords = true;
     }
 
     private async Task AddWithoutRecordsAsync(string name, string relieves)
