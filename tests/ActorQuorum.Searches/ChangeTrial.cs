@@ -37,8 +37,8 @@ internal sealed class ChangeTrial(int seed, int count)
             Console.WriteLine($"{number}. {changes[number - 1]}\n    {result}");
         }
 
-        Console.WriteLine($"found: {_found.Count} of {changes.Count} changes");
-        return _controls.Values.All(control => control.Failure is null);
+        Console.WriteLine($"found: {_found.Count} of {changes.Count} changes, with {sound.Count} searches");
+        return changes.Count > 0 && sound.Count > 0 && _controls.Values.All(control => control.Failure is null);
     }
 
     private static Task ForEachAsync<T>(string program, IEnumerable<T> items, Func<SearchProcess, T, Task> work)

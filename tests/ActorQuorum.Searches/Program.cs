@@ -13,7 +13,8 @@ var hasPassed = args switch
     _ when !args.Skip(1).All(text => uint.TryParse(text, out _)) || args is [_, _, "0"] => Explain(),
     ["changes", var seed, .. { Length: <= 1 } count] =>
         await new ChangeTrial((int)Parse(seed), (int)Parse(count.FirstOrDefault(Changes))).RunAsync(),
-    ["serve"] => SearchProcess.Serve(),    ["new", var first] =>
+    ["serve"] => SearchProcess.Serve(),
+    ["new", var first] =>
         Run(Search.Runs.SelectMany(runs => Search.ForSeeds(runs.Kind, Parse(first), 1 + (runs.Seeds / StandardSeedsPerNew)))),
     [var kind, var first, .. { Length: <= 1 } count] when Search.Runs.Any(runs => runs.Kind == kind) =>
         Run(Search.ForSeeds(kind, Parse(first), (int)Parse(count.FirstOrDefault("1")))),

@@ -56,7 +56,7 @@ internal static class DeleteNotes
     {
         var (view, _, id, record) = place;
         if (record.NeedsSnapshot || record.DeletedWriter != 0 || snapshotAt >= record.DeletedTo) return null;
-        if (place.IsAtOwner && !HasOwnPrefix(snapshots, place)) return null;
+        if (place.IsAtOwner && (!HasOwnPrefix(snapshots, place) || record.DeletedTo > record.Earlier?.Head)) return null;
         if (await FindLossAsync(place, snapshots, cancellationToken).AnyContext() is { } loss) return loss;
         if (record.Earlier is not { } earlier) return null;
 

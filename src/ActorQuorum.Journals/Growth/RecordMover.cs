@@ -18,6 +18,9 @@ internal sealed class RecordMover(JournalRouter router)
     private static readonly TimeSpan s_firstCheck = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromMinutes(2);
 
+    /// <summary>Whether a write waits for the copy. It is then urgent, and spares the former cluster, which may be full.</summary>
+    public bool IsForWrite { get; init; }
+
     /// <summary>Finishes what an interrupted command, an earlier release or a restore has left. One cluster gets no request.</summary>
     public async Task KeepSettledAsync(CancellationToken stop)
     {
@@ -57,7 +60,7 @@ internal sealed class RecordMover(JournalRouter router)
             : ("", place?.Record ?? IdRecord.None);
 
         // Store the findings in the former cluster too, so that they outlast a restore of the owner.
-        if (place is { Record.IsErasing: false })
+        if (place is { Record.IsErasing: false } && (!IsForWrite || record.DeletedTo != place.Record.DeletedTo))
         {
             var found = new IdDelete(id, place.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };
             var result = await place.Part.TryChangeAsync(found, cancellationToken).AnyContext();
@@ -149,7 +152,7 @@ internal sealed class RecordMover(JournalRouter router)
         var newest = 0L;
         foreach (var former in view.GetChain(id).Skip(1))
         {
-            var reads = await ConfirmedReads.OpenAsync(router, view, former, isUrgent: false, cancellationToken).AnyContext();
+            var reads = await ConfirmedReads.OpenAsync(router, view, former, isUrgent: IsForWrite, cancellationToken).AnyContext();
             var record = await reads.ReadRecordAsync(id, cancellationToken).AnyContext();
             if (record.CreatedAt != 0) place ??= new(view, former, id, record);
             if (await reads.Reader.FindFirstAsync(former.Keys.Snapshots(id, 0), cancellationToken).AnyContext() is { } key)
@@ -169,7 +172,7 @@ internal sealed class RecordMover(JournalRouter router)
         IdPlace place, long newestSnapshot, CancellationToken cancellationToken)
     {
         var (view, part, id, record) = place;
-        var reader = (await ConfirmedReads.OpenAsync(router, view, part, isUrgent: false, cancellationToken).AnyContext()).Reader;
+        var reader = (await ConfirmedReads.OpenAsync(router, view, part, isUrgent: IsForWrite, cancellationToken).AnyContext()).Reader;
         var (listed, _) = await reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
         var persistenceId = id.Text ?? (listed is null ? "" : new PackedReader(listed).Text());
         if (record.IsSnapshotBeside)

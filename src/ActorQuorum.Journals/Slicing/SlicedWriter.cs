@@ -104,15 +104,25 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
             var isKnown = earlier.Head == write.KnownHighest && earlier.Head >= earlier.ImportedTo && !earlier.IsErasing
                 && (earlier.Writer == 0 || (write.KnownWriter ?? earlier.Writer) == earlier.Writer);
             if (!isKnown) write.Refuse(earlier);
-
-            // A head alone would also fit another life, which a restore can bring back. The moved record names the writer too.
-            if (isKnown && !place.IsAtOwner && earlier.Writer != 0)
-                await new RecordMover(router).TryMoveAsync(view, write.Id, write.CancellationToken).AnyContext();
+            if (isKnown && !place.IsAtOwner && earlier.Writer != 0) await TryMoveAsync(view, write).AnyContext();
             return isKnown;
         }
         catch (StaleRouteException)
         {
             return false;
+        }
+    }
+
+    /// <summary>A head alone would also fit another life, which a restore can bring back. The moved record names the writer too.</summary>
+    private async Task TryMoveAsync(JournalView view, RecordWrite write)
+    {
+        try
+        {
+            await new RecordMover(router) { IsForWrite = true }.TryMoveAsync(view, write.Id, write.CancellationToken).AnyContext();
+        }
+        catch (QuorumException)
+        {
+            // This says nothing about the write. The settlement copies the record later.
         }
     }
 

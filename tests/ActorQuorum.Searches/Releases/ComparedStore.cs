@@ -43,9 +43,17 @@ internal sealed class ComparedStore : ISnapshotSink, ISnapshotSource
         "digest" => $"{ContentDigest.Compute(_store.View)} {_store.View.Index.Live}",
         "save" => Save(),
         "restore" => Restore(bytes),
-        "open" => new ComparedStore().Restore(bytes),
+        "open" => Open(bytes, maxLevel: number),
         _ => throw new ArgumentException($"There is no action '{action}'.", nameof(action)),
     };
+
+    /// <summary>A garbled state can name a level that only today's code has.</summary>
+    private static string Open(byte[] state, long maxLevel)
+    {
+        var opened = new ComparedStore();
+        var result = opened.Restore(state);
+        return opened._store.Level > maxLevel ? "refused" : result;
+    }
 
     private string Raise(int level)
     {

@@ -62,7 +62,7 @@ internal sealed class ReleaseSearch(int seed)
         for (var i = 0; i < 100; i++)
         {
             var head = Math.Min(state.Length, 16 << _random.Next(12));
-            Compare("open", bytes: [.. _random.Garble(state.AsSpan(0, head)), .. state.AsSpan(head)]);
+            Compare("open", Release.Last.Level, [.. _random.Garble(state.AsSpan(0, head)), .. state.AsSpan(head)]);
         }
 
         if (_random.OneIn(2)) Compare("restore", bytes: state);

@@ -29,6 +29,9 @@ internal sealed class JournalRig : IStoreGateway
     /// <summary>If false, the cluster refuses what a server of version 0.10 does.</summary>
     public bool KnowsRecords { get; set; } = true;
 
+    /// <summary>If false, only appends can change the records of ids.</summary>
+    public bool TakesChanges { get; set; } = true;
+
     public int LargestCommandBytes { get; set; }
 
     /// <summary>Runs before each read, with its encoded request.</summary>
@@ -59,6 +62,7 @@ internal sealed class JournalRig : IStoreGateway
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         LargestCommandBytes = Math.Max(LargestCommandBytes, command.Length);
+        if (!TakesChanges && command.Span[1] == (byte)CommandKind.ChangeJournal) throw new QuorumException(QuorumError.Refused, "no room");
         if (!CanAppend && Command.IsForJournal((CommandKind)command.Span[1])) return Task.FromResult(Refusal.UnknownCommand.At(0));
         if (!KnowsRecords && CommandSet.Current.GetLevel(command) >= FeatureLevel.IdRecords)
             return Task.FromResult((command.Span[1] == (byte)CommandKind.Append ? Refusal.MalformedMessage : Refusal.UnknownCommand).At(0));

@@ -6,7 +6,6 @@ using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Journals;
 using ActorQuorum.Tests.Journals.Slicing;
@@ -102,9 +101,13 @@ public sealed class JournalRestoreSearch : ActorsRig
         var readsLeft = _random.Next(12);
         var asked = Rig[_random.Pick(_clusters)];
         var isErasure = new AsyncLocal<bool> { Value = true };
-        asked.BeforeRead = _ => isErasure.Value && readsLeft-- == 0 ? LiveAgainAsync() : Task.CompletedTask;
+        var overtaking = Task.CompletedTask;
+        asked.BeforeRead = _ => isErasure.Value && readsLeft-- == 0 ? overtaking = LiveAgainAsync() : Task.CompletedTask;
         var error = await Record.ExceptionAsync(() => Connect().EraseAsync(Id, default));
         readsLeft = -1;
+
+        // A router does not wait for each read with which it looks for a newer map.
+        await overtaking;
         error?.ShouldBeOfType<QuorumException>();
         var state = await RecoverAsync();
         if (state.Length > 0) state.ShouldBe(_states[^1]);

@@ -170,6 +170,7 @@ public sealed class UnsettledMoveTests : ActorsRig
         await Connect().EraseAsync(Id, default);
         var actor = await PersistAsync(3, 4);
         await AddWithoutRecordsAsync("b", relieves: "first");
+        Rig["first"].TakesChanges = false;
         await actor.PersistAsync([3, 4, 5]);
 
         await RestoreAsync("first", backup);
@@ -177,13 +178,13 @@ public sealed class UnsettledMoveTests : ActorsRig
         (await FailAsync(RecoverAsync())).ShouldContain("'first'");
     }
 
-    /// <summary>Writes as version 0.11 does, which leaves the record behind.</summary>
+    /// <summary>The copy of the record fails. A writer of version 0.11 does not even try it.</summary>
     private async Task ContinueWithoutRecordAsync(SimulatedActor actor, string name, string relieves, int[] state)
     {
         await AddWithoutRecordsAsync(name, relieves);
-        Rig[relieves].KnowsRecords = false;
+        Rig[name].TakesChanges = false;
         await actor.PersistAsync(state);
-        Rig[relieves].KnowsRecords = true;
+        Rig[name].TakesChanges = true;
     }
 
     private async Task AddWithoutRecordsAsync(string name, string relieves)
