@@ -39,13 +39,15 @@ public static class QuorumClientHostingExtensions
             connection.AsSpan().ContainsAny(':', '=') ? connection : from.GetConnectionString(connection);
     }
 
-    /// <inheritdoc cref="AddQuorumClient(IServiceCollection, QuorumClientOptions)"/>
+    /// <inheritdoc cref="AddQuorumClient(IServiceCollection, QuorumClientOptions)"
+    /// path="/*[not(self::param)]"/>
     /// <param name="services">The service collection.</param>
     /// <param name="connectionString">See <see cref="QuorumClientOptions.Parse"/>.</param>
     public static IServiceCollection AddQuorumClient(this IServiceCollection services, string connectionString) =>
         services.AddQuorumClient(TestQuorum.FindClient() ?? QuorumClientOptions.Parse(connectionString));
 
-    /// <inheritdoc cref="AddQuorumClient(IServiceCollection, QuorumClientOptions)"/>
+    /// <inheritdoc cref="AddQuorumClient(IServiceCollection, QuorumClientOptions)"
+    /// path="/*[not(self::param)]"/>
     /// <param name="services">The service collection.</param>
     /// <param name="section">A connection string, or a key for each property of <see cref="QuorumClientOptions"/>.</param>
     public static IServiceCollection AddQuorumClient(this IServiceCollection services, IConfigurationSection section)

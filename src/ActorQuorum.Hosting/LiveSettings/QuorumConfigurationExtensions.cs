@@ -31,7 +31,8 @@ public static class QuorumConfigurationExtensions
         this IHostApplicationBuilder builder, string prefix, bool optional = false, TimeSpan patience = default) =>
         builder.AddQuorumConfiguration(prefix, JsonSettings.AsSectionsAndText, optional, patience);
 
-    /// <inheritdoc cref="AddQuorumConfiguration(IHostApplicationBuilder, string, bool, TimeSpan)"/>
+    /// <inheritdoc cref="AddQuorumConfiguration(IHostApplicationBuilder, string, bool, TimeSpan)"
+    /// path="/*[not(self::param)]"/>
     /// <param name="builder">The host's builder.</param>
     /// <param name="prefix">With <c>settings/</c>, the key <c>settings/Shop/Title</c> is the setting <c>Shop:Title</c>.</param>
     /// <param name="json">The meaning of JSON values. Without this argument, they are sections and text.</param>
@@ -94,7 +95,8 @@ public static class QuorumConfigurationExtensions
         this IConfigurationBuilder builder, QuorumStore store, string prefix, bool optional = false, TimeSpan patience = default) =>
         builder.AddQuorum(store, prefix, JsonSettings.AsSectionsAndText, optional, patience);
 
-    /// <inheritdoc cref="AddQuorum(IConfigurationBuilder, QuorumStore, string, bool, TimeSpan)"/>
+    /// <inheritdoc cref="AddQuorum(IConfigurationBuilder, QuorumStore, string, bool, TimeSpan)"
+    /// path="/*[not(self::param)]"/>
     /// <param name="builder">The configuration's builder.</param>
     /// <param name="store">The store of a client or of a running node.</param>
     /// <param name="prefix">With <c>settings/</c>, the key <c>settings/Shop/Title</c> is the setting <c>Shop:Title</c>.</param>

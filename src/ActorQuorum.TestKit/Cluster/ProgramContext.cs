@@ -56,7 +56,8 @@ public sealed class ProgramContext
     /// <returns>The actor system.</returns>
     public ActorSystem CreateActorSystem(Config? config = null) => _process.Actors.Create(config, []);
 
-    /// <inheritdoc cref="CreateActorSystem(Config)"/>
+    /// <inheritdoc cref="CreateActorSystem(Config)"
+    /// path="/*[not(self::param)]"/>
     /// <param name="config">Akka's settings. The simulator overrides those for threads, time, logging and remoting.</param>
     /// <param name="setups">Further setups. With <c>new QuorumSetup(program.Store)</c>, actors can persist in the cluster.</param>
     public ActorSystem CreateActorSystem(Config? config, params Setup[] setups) => _process.Actors.Create(config, setups);

@@ -112,7 +112,7 @@ public sealed class TestHostTests
         builder.Services.AddDataProtection().PersistKeysToQuorum();
         var app = builder.Build();
         if (app.Configuration["Discount"] == "1") throw new InvalidDataException("the built host has the replaced cluster's setting");
-        app.MapGet("/", () => app.Configuration["Discount"]);
+        app.MapGet("/", () => app.Configuration["Discount"] ?? "");
         app.Run();
     }
 
