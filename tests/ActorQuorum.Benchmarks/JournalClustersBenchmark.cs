@@ -3,6 +3,7 @@ using ActorQuorum.AkkaHosting;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Client;
 using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using Akka.Actor;

@@ -37,7 +37,7 @@ internal sealed class LockWorkload(LockKind kind)
         }
     }
 
-    /// <summary>A try that is refused must not be in the way of one that has a place.</summary>
+    /// <summary>A refused try must not block another try.</summary>
     public static async Task TryBesideRefusedAsync(Service service)
     {
         await using var locks = new QuorumLocks(service.Store);

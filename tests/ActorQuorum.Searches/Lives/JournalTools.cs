@@ -8,7 +8,7 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Searches.Lives;
 
-/// <summary>What programs and operators do with a journal.</summary>
+/// <summary>The actions of programs and operators on a journal.</summary>
 internal static class JournalTools
 {
     public static Task<ListActor> StartAsync(this PluginProcess process, string id) => new ListActor(process, id).RecoverAsync();

@@ -7,7 +7,7 @@ namespace ActorQuorum.Searches.Requests;
 /// <summary>One sending of a request, or of several combined requests, to a leader.</summary>
 internal sealed record Attempt(long Id, MemberId To, List<RoutedCall> Calls, WriteNumber? Number, bool AnswersItself);
 
-/// <summary>What has happened to a call, and which answer is therefore true.</summary>
+/// <summary>The history of a call, which decides its true answer.</summary>
 internal sealed class RoutedCall(RequestKind kind, ReadOnlyMemory<byte> payload, int timeoutSeconds) : Call(kind, payload, timeoutSeconds)
 {
     private readonly HashSet<MemberId> _lostLeaders = [];

@@ -1,10 +1,11 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 
-namespace ActorQuorum.Journals.Slicing;
+namespace ActorQuorum.Journals.Ids;
 
 /// <summary>
 /// Sends each record to the cluster that has its slice. A cluster that redirects a record has stored nothing of it, so it can be sent
