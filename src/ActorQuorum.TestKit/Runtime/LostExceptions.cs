@@ -55,5 +55,5 @@ internal sealed class LostExceptions
         + (EndsInStream(lost.Error) ? "\nIf the stream recovers from it, set SearchOptions.Tolerates." : "");
 
     private static bool EndsInStream(Exception error) =>
-        new StackTrace(error).GetFrames() is [.., var last] && last.GetMethod()?.Module.Name == "Akka.Streams.dll";
+        new StackTrace(error).GetFrames() is [.., var last] && last.GetMethod()?.Module.Assembly.GetName().Name == "Akka.Streams";
 }
