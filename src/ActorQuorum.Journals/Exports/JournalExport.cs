@@ -102,6 +102,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             // After an erasure, the index can have given the first events from one life, and the last ones from the next.
             if (isSameLife && progress.FirstWriter != progress.Last.Writer)
                 isSameLife = await _reader.HasAsync(place, new(progress.First, progress.FirstWriter), cancellationToken).AnyContext();
+            if (isSameLife) isSameLife = await _reader.HasAsync(place, progress.SnapshotBasis, cancellationToken).AnyContext();
             var chain = await _reader.FindChainAsync(place, 1, record.Head, cancellationToken).AnyContext();
             if ((!isSameLife && !chain.HasLoss) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
             if (await HasReturnedAsync(place, chain, progress.First - 1, cancellationToken).AnyContext())
@@ -113,7 +114,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
                 yield return snapshot;
 
             var later = await FindAsync(persistenceId, cancellationToken).AnyContext();
-            var hasBegunAgain = later.Part == place.Part && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
+            var hasBegunAgain = later.Part.Name == place.Part.Name && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
 
             // In another cluster, only the writer of the last event shows a new life.
             var hasOtherEnd = later.Part != place.Part && later.Record.Writer != record.Writer
@@ -200,6 +201,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             }
 
             progress.Snapshots.Add(next.SequenceNr);
+            if (whole.Basis?.SequenceNr > progress.SnapshotBasis.SequenceNr) progress.SnapshotBasis = whole.Basis.Value;
             yield return new(persistenceId, next.SequenceNr, whole);
         }
     }
@@ -214,6 +216,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         public int FirstWriter { get; private set; }
 
         public EventMark Last { get; private set; }
+
+        /// <summary>The last event in the exported snapshots. If all events are deleted, only it tells the lives of an id apart.</summary>
+        public EventMark SnapshotBasis { get; set; }
 
         public long Checksum { get; private set; }
 

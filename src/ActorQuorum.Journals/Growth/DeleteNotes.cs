@@ -45,7 +45,7 @@ internal static class DeleteNotes
     /// <summary>Also asks a snapshot store with a prefix of its own, which has the notes of its deletes.</summary>
     public static async Task<QuorumException?> FindLossAsync(IdPlace place, JournalView? snapshots, CancellationToken cancellationToken) =>
         await FindLossAsync(place.View, place.Id, cancellationToken).AnyContext()
-        ?? (HasOwnPrefix(snapshots, place) ? await FindLossAsync(snapshots, place.Id, cancellationToken).AnyContext() : null);
+        ?? (HasOwnPrefix(snapshots, place) ? await FindSnapshotLossAsync(place, snapshots, cancellationToken).AnyContext() : null);
 
     /// <summary>
     /// Does the same for an earlier release's delete that a move has copied into the record. The move sees neither the new owner's
@@ -70,6 +70,30 @@ internal static class DeleteNotes
         }
 
         return RecordErrors.MissingSnapshot(record.DeletedTo);
+    }
+
+    /// <summary>A restore can bring back an erased life. If only the snapshot store has left that cluster, the events come alone.</summary>
+    private static async Task<QuorumException?> FindSnapshotLossAsync(IdPlace place, JournalView view, CancellationToken cancellationToken)
+    {
+        var id = place.Id;
+        if (await FindLossAsync(view, id, cancellationToken).AnyContext() is { } loss) return loss;
+        var owner = view.GetOwner(id);
+        var asked = view.GetChain(id).ToList();
+        if (asked.Count > 1 && owner.Share?.IsSettled(Slices.Of(id)) == true)
+        {
+            var (stored, _) = await new StoreReader(owner.Urgent).GetAsync(owner.Keys.Head(id), cancellationToken).AnyContext();
+            var named = IdRecord.Decode(stored).SnapshotClusters;
+            asked.RemoveAll(part => (named & (1L << view.Parts.IndexOf(part))) == 0);
+        }
+
+        var withEvents = place.View.GetChain(id).Select(part => part.Name);
+        foreach (var former in view.Parts.TakeWhile(part => part != owner).Except(asked).IntersectBy(withEvents, part => part.Name))
+        {
+            var hidden = await new StoreReader(former.Urgent).FindFirstAsync(former.Keys.Snapshots(id, 0), cancellationToken).AnyContext();
+            if (hidden is not null) return RecordErrors.ForeignSnapshot(PersistenceKeys.GetSnapshotSequenceNr(hidden));
+        }
+
+        return null;
     }
 
     private static bool HasOwnPrefix([NotNullWhen(true)] JournalView? snapshots, IdPlace place) =>

@@ -41,6 +41,9 @@ internal sealed class IndexStart(JournalView view, SliceRange slices, Func<Journ
     public async Task<JournalPosition> AtAsync(string? tag, long ticks, CancellationToken cancellationToken)
     {
         var position = JournalPosition.Start.For(slices);
+
+        // A program learns of a new map only from an answer.
+        if (view.Map is null) await open(view.Parts[0]).ReadOffsetsAsync(cancellationToken).AnyContext();
         foreach (var cluster in view.Map is null ? [] : _clusters)
         {
             await foreach (var page in open(view.Parts[cluster]).ByTagAsync(tag, 0, cancellationToken).AnyContext())

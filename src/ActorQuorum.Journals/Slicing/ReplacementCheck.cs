@@ -15,6 +15,9 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
     /// <summary>A leap begins only when all clusters have the previous one. So none of them is ever this far behind.</summary>
     public const long MissedVersions = 2 * Leap;
 
+    /// <summary>The former cluster can be less far behind, because it may have decided a version that no other one knows.</summary>
+    private const long MinMissedVersions = MissedVersions - (Leap / 2);
+
     /// <summary>A cluster that has answered within this time has not been stopped, replaced and started again.</summary>
     private static readonly TimeSpan s_silence = TimeSpan.FromSeconds(5);
 
@@ -29,11 +32,11 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
     public async Task<bool> IsReplacedAsync(JournalShare? share, CancellationToken cancellationToken)
     {
         var version = router.Current!.Version;
-        if (share is null || version - share.Version < MissedVersions) return false;
+        if (share is null || version - share.Version < MinMissedVersions) return false;
 
         // The share may have been read before the leaps.
         var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
-        return part.FindShare(found) is { } now && now.RaftId == part.GetRaftId(found) && version - now.Version >= MissedVersions;
+        return part.FindShare(found) is { } now && now.RaftId == part.GetRaftId(found) && version - now.Version >= MinMissedVersions;
     }
 
     /// <summary>Follows each answer, because a request can wait through a whole outage. A busy cluster costs no request.</summary>
@@ -42,7 +45,7 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
         // A restore works on one cluster, without a view of the others.
         if (router.Current?.Map is null) return;
         await AskAfterSilenceAsync().AnyContext();
-        if (router.Current!.Version - (part.Share?.Version ?? 0) < MissedVersions) return;
+        if (router.Current!.Version - (part.Share?.Version ?? 0) < MinMissedVersions) return;
         try
         {
             await router.VerifyAsync(part, CancellationToken.None).AnyContext();
