@@ -3,6 +3,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Captures;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.Tests.Searches;
 using ActorQuorum.Tests.StateMachine;
 
@@ -16,6 +17,7 @@ internal static class HistorySearch
     {
         var random = new Random((int)seed);
         CheckRetention(random);
+        CheckJournals(random);
         for (var round = 0; round < 200; round++)
         {
             CheckGaps(random);
@@ -46,6 +48,34 @@ internal static class HistorySearch
                 .ShouldBe(Math.Clamp(history.Revision - kept + 1, first, history.Revision));
             var needed = Math.Max(first, history.Revision - 1999);
             history.FindRecent(2000 * VersionBytes).ShouldBeInRange(needed - HistoryChunk.Length - 2, needed);
+        }
+    }
+
+    /// <summary>Long stretches of events do not count as history, and their compaction leaves the other keys alone.</summary>
+    private static void CheckJournals(Random random)
+    {
+        var index = new KeyIndex { Sizes = new() { MinDiskBytes = 1 } };
+        List<long> others = [];
+        for (var round = 0; round < 6; round++)
+        {
+            for (var left = random.Pick(1, 300, 2500); left > 0; left--) Put("akka-persistence/a"u8);
+            Put("other"u8);
+            others.Add(index.History.Revision);
+            if (random.OneIn(3)) index.Compactor.Drop(random.NextInt64(index.History.Revision), long.MaxValue);
+            index.Current.MeasureHistory().Values.ShouldBe(others.Skip(1).Count(revision => revision > index.History.Oldest));
+            if (random.OneIn(2)) continue;
+            index.CompactJournals(index.History.Revision);
+            var limit = random.Next(1, 2000);
+            for (long dropped = limit; dropped == limit;) dropped = index.Compactor.DropJournals(limit);
+            index.Versions().Count(version => Horizon.IsJournal(version.Key)).ShouldBe(1);
+            index.Current.Runs.Changes(0, KeyRange.All).Select(change => change.Revision)
+                .ShouldBe(others.Where(revision => revision >= index.History.Oldest));
+        }
+
+        void Put(ReadOnlySpan<byte> key)
+        {
+            index.Put(key, new byte[1], index.History.Revision + 1);
+            index.History.Close();
         }
     }
 

@@ -141,6 +141,9 @@ internal sealed class IndexDisk
         Files.All.Concat(Files.Indexes).Count(file => file.Writing is not null).ShouldBe(0);
         (Rig.Values.UpkeepMemoryBytes, Rig.Memory.TakenBytes).ShouldBe((0, 0));
         Index.Older.FindDamaged().ShouldBeNull();
+        Rig.Disk.HasUnflushedBytes(ValueRig.ValueDirectory).ShouldBeFalse();
+        foreach (var file in Index.Older.Files)
+            file.Summary.SizeBytes.ShouldBeLessThan((2 * Rig.Values.IndexFileBytes) + (12 * file.Summary.LargestBlockBytes));
     }
 
     private void Begin(MergeChoice choice, Func<ValueFile, bool> isEmptied)
@@ -180,6 +183,8 @@ internal sealed class IndexDisk
         if (step.IsBounded) written.Count.ShouldBeLessThanOrEqualTo(1);
         foreach (var file in written)
             file.Summary.SizeBytes.ShouldBeLessThan((2 * step.FileBytes) + (12 * file.Summary.LargestBlockBytes));
+        foreach (var run in outputs.OfType<FileRun>())
+            run.Files.Select(file => KeyModel.ToText(file.Summary.LowKey)).ShouldBeInOrder(SortDirection.Ascending, StringComparer.Ordinal);
         var notices = 0;
         Rig.Store.Files.IndexChanges.Add(step, () => notices++);
         Rig.Publish();

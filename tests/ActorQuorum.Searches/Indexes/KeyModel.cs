@@ -62,6 +62,8 @@ internal sealed class KeyModel
         }
     }
 
+    public void AddEmptyRevision() => Revision++;
+
     public void Put(string key, string value, long lease, long revision)
     {
         var before = Find(key, revision);

@@ -1,10 +1,14 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.Searches;
 using ActorQuorum.Tests.StateMachine;
+using ActorQuorum.Tests.StateMachine.Transactions;
 
 namespace ActorQuorum.Searches.Indexes;
 
@@ -43,13 +47,15 @@ internal sealed class LayerSearch(Random random, IndexDisk disk)
         for (var round = 0; round < 16; round++)
         {
             Change();
-            if (random.OneIn(2)) random.Pick<Action>(disk.Restart, disk.StopMerge, ReadOldView, Measure, Seal, Heal)();
+            if (random.OneIn(2)) random.Pick<Action>(disk.Restart, disk.StopMerge, ReadOldView, Measure, Seal, Heal, Interrupt)();
             _work.Check(disk.Rig);
+            if (random.OneIn(8)) ScanValues();
         }
 
         if (random.OneIn(2) && disk.Rig.Store.Level >= FeatureLevel.Appends) disk.Rig.Store.RaiseLevel(1, FeatureLevel.Current);
         Sweep();
         Empty();
+        Erase();
     }
 
     private void Change()
@@ -58,6 +64,59 @@ internal sealed class LayerSearch(Random random, IndexDisk disk)
         if (random.OneIn(5)) _work.Compact();
         if (random.OneIn(2)) disk.Flush();
         if (random.OneIn(2)) disk.Merge();
+    }
+
+    /// <summary>Background work can end before or during a command. Readers see nothing of the command until it is complete.</summary>
+    private void Interrupt()
+    {
+        var store = disk.Rig.Store;
+        var range = _work.Reads.DrawRange();
+        var before = _work.Model.List(ModelRange.All).Count;
+        var edits = 0;
+        store.Files.IndexChanges.Add(_ => edits++);
+        var result = store.Begin(disk.Rig.Index, Command.Encode(CommandKind.Txn, Txns.Do(Txns.Delete(range.From, range.End))));
+        store.Files.IndexChanges.Add(_ => edits++);
+        for (; result is null; result = store.Continue())
+        {
+            store.Current.BackgroundWork?.Invoke();
+            disk.Rig.Publish();
+            (edits, disk.Index.Live).ShouldBe((1, before));
+        }
+
+        _work.Model.Delete(_work.Model.List(range), _work.Model.Revision + 1);
+        disk.Rig.Publish();
+        edits.ShouldBe(2);
+    }
+
+    /// <summary>The last steps of a merge, or all of them, find only garbage.</summary>
+    private void Erase()
+    {
+        for (var left = 3; left > 0; left--) _work.PutStretch();
+        if (!random.OneIn(4)) disk.Flush();
+        _work.Erase();
+        disk.Sweep();
+        disk.Restart();
+        _work.Check(disk.Rig);
+    }
+
+    /// <summary>A scan that misses a value would never find its damage.</summary>
+    private void ScanValues()
+    {
+        var scan = new ValueScan();
+        HashSet<(string, long)> visited = [];
+        while (!scan.IsFinished)
+        {
+            scan.Advance(disk.Index, random.Next(1, 3000), (version, _) =>
+            {
+                visited.Add((KeyModel.ToText(version.Key), version.ModRevision));
+                return 0;
+            });
+        }
+
+        var stored = disk.Index.Versions().DistinctBy(Name).Where(version => version.Reference is not null);
+        visited.IsSupersetOf(stored.Select(Name)).ShouldBeTrue();
+
+        static (string, long) Name(KeyVersion version) => (KeyModel.ToText(version.Key), version.ModRevision);
     }
 
     private void Seal()

@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
@@ -46,6 +47,8 @@ internal sealed class ModelReads(Random random, KeyModel model)
             var versions = random.Pick(model.Keys.AsReadOnly());
             var key = KeyModel.ToBytes(versions[0].Key);
             var at = Math.Clamp(random.Pick(versions).Revision - random.Next(2), oldest, revision);
+            var cached = DiskReads.TryWithout(index, root => Tuple.Create(root.TryFind(key, out var one) ? one.Newest.ModRevision : 0));
+            cached?.Item1.ShouldBe(model.Find(versions[0].Key, revision)?.Revision ?? 0);
             (index.TryFind(key, out var slot) ? ModelVersion.Of(slot.Newest) : null).ShouldBe(model.Find(versions[0].Key, revision));
             (index.TryFind(key, at, out slot) ? ModelVersion.Of(slot.Newest) : null).ShouldBe(model.Find(versions[0].Key, at));
             if (at == oldest) continue;
@@ -84,8 +87,9 @@ internal sealed class ModelReads(Random random, KeyModel model)
         index.Count(range.Interval).ShouldBe(expected.Count);
         RequireSame(Scan(index, range, IKeyReader.Newest), expected, "a range");
         var first = new KeyVersion[random.Next(1, 40)];
-        if (index.TryListFirst(range.Interval, first) is { } count)
-            RequireSame(first.Take(count).Select(ModelVersion.Of), expected.Take(first.Length), "the first keys");
+        if (index.TryListFirst(range.Interval, first) is not { } count) return;
+        RequireSame(first.Take(count).Select(ModelVersion.Of), expected.Take(first.Length), "the first keys");
+        first.Take(count).Sum(version => version.Key.Length).ShouldBeLessThanOrEqualTo(16 << 10);
     }
 
     private void CheckPast(KeyIndexRoot index, ModelRange range, long past, long revision)

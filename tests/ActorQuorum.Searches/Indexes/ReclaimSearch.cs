@@ -3,6 +3,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.Tests.Searches;
 using ActorQuorum.Tests.StateMachine;
+using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Searches.Indexes;
 
@@ -37,6 +38,41 @@ internal sealed class ReclaimSearch(Random random, IndexDisk disk)
         ReclaimAll();
         (disk.Index.Versions().Count(), disk.Index.Sizes.History.Sum).ShouldBe((1, 0));
         disk.Index.History.WrittenBytes.ShouldBeInRange(1, 100);
+        MergeSmallFiles();
+        Overtake();
+    }
+
+    /// <summary>Each start begins a new file, so small files must be joined even if they have no garbage.</summary>
+    private void MergeSmallFiles()
+    {
+        for (var left = random.Next(2, 6); left > 0; left--)
+        {
+            disk.Rig.Put($"small{left}", ValueRig.Text("small", 100));
+            Values.New.WriteAll();
+            Values.Writer.Seal();
+        }
+
+        // An urgent pass may use all free space for one file.
+        var isUrgent = random.OneIn(2);
+        if (isUrgent) disk.Rig.Disk.CapacityBytes = disk.Rig.Disk.UsedBytes + random.Next(100, 200);
+        var files = Values.Files.All.Count();
+        var pass = new ReclaimPass(Values, mergesBelowBytes: 1000) { IsUrgent = isUrgent };
+        while (!pass.IsFinished) pass.Advance(() => disk.Index, 100);
+        pass.RetiredFiles.ShouldBe(isUrgent ? 1 : files);
+        disk.Rig.Disk.CapacityBytes = long.MaxValue;
+        DeleteRetired(pass);
+    }
+
+    /// <summary>A pass frees nothing if a received snapshot takes over its files, or if index files begin to refer to them.</summary>
+    private void Overtake()
+    {
+        var pass = new ReclaimPass(Values, mergesBelowBytes: 1000);
+        pass.Advance(() => disk.Index, 1);
+        var received = new ValueCopier(Values, _ => { });
+        if (disk.Rig.Store.Level >= FeatureLevel.IndexFiles && random.OneIn(2)) disk.Flush();
+        else received.Share(Values.Files.All.First());
+        while (!pass.IsFinished) pass.Advance(() => disk.Index, 100);
+        pass.RetiredFiles.ShouldBe(0);
     }
 
     private void Change()
@@ -48,6 +84,7 @@ internal sealed class ReclaimSearch(Random random, IndexDisk disk)
 
     private void Free()
     {
+        if (disk.Rig.Store.Level < FeatureLevel.IndexFiles) disk.Rig.Store.Files.WantsIndexFiles.ShouldBeFalse();
         for (var batch = 0; batch < 10; batch++) disk.Rig.Store.Compactions.FreeBatch();
         disk.Rig.Store.Compactions.IsFreeing.ShouldBeFalse();
         disk.Rig.UsedBytes.ShouldBe(_work.SumLargeValues(_work.Model.ListReadable(_work.Horizon)));

@@ -25,6 +25,8 @@ internal sealed class RepairSearch(Random random, IndexDisk disk)
         {
             _work.Write();
             if (random.OneIn(4)) _work.Compact();
+            if (round == 7) _work.Erase();
+            if (round == 7 && random.OneIn(2)) disk.Sweep();
             disk.Merge();
             disk.CheckNothingLeaks();
             _work.Write();
@@ -39,6 +41,7 @@ internal sealed class RepairSearch(Random random, IndexDisk disk)
                 failure.ShouldBeOfType<ValueUnavailableException>();
             foreach (var file in disk.Index.Older.Files) file.Verify().Contains(null).ShouldBe(files.Contains(file.File));
             if (random.OneIn(3)) RepairFromWrongMember();
+            if (files.Count > 1) CheckAttempts();
 
             // After a restart, each part of a divided file can need its own repair.
             var parts = disk.Index.Older.Files.Count(file => file.File.IsDamaged);
@@ -54,6 +57,17 @@ internal sealed class RepairSearch(Random random, IndexDisk disk)
         ? []
         : [.. _work.Model.ListReadable(repair.MaxHorizon).Where(one => one.Revision <= repair.Revision
             && !repair.Next.IsAfter(KeyModel.ToBytes(one.Key), one.Revision) && !keys.EndsBefore(KeyModel.ToBytes(one.Key)))];
+
+    /// <summary>Keys that no member has must not hold up the repair of other keys. So an attempt asks for no distant ranges.</summary>
+    private void CheckAttempts()
+    {
+        var slices = disk.Index.Older.All.OfType<FileRun>().SelectMany(run => run.Slices).Where(slice => slice.File.File.IsDamaged);
+        var lost = slices.Select(slice => slice.File.FindDamagedKeys()).OfType<KeyRange>().ToList();
+        if (lost is not [{ To: { } firstEnd } first, { To: { } secondEnd } second]) return;
+        if (!second.StartsAfter(KeyRange.After(firstEnd)) && !first.StartsAfter(KeyRange.After(secondEnd))) return;
+        using var repair = new RangeRepair(disk.Rig.Values, disk.Index, random.Next(5));
+        if (repair.Keys is { } keys) lost.Count(keys.Overlaps).ShouldBe(1);
+    }
 
     private void RepairFromWrongMember()
     {
@@ -80,6 +94,8 @@ internal sealed class RepairSearch(Random random, IndexDisk disk)
         repair.ReceivedBytes.ShouldBe(missingBytes);
         var outputs = repair.Complete().ShouldNotBeNull();
         new RunSet(outputs).Files.ShouldNotBeEmpty();
+        foreach (var file in new RunSet(outputs).Files.Except(disk.Index.Older.Files))
+            file.Versions(default, IKeyRun.Newest).All(one => one.Reference.HasValue == disk.Index.Sizes.BelongsOnDisk(one)).ShouldBeTrue();
         disk.Rig.Store.Files.IndexChanges.Add(index => index.Replace(repair.Inputs, outputs));
         disk.Rig.Publish();
     }

@@ -16,12 +16,13 @@ internal static class TransferSearch
         var level = random.Next(FeatureLevel.IndexFiles, FeatureLevel.Current + 1);
         var leader = new IndexDisk(random, level);
         var follower = new IndexDisk(random, level);
-        var work = new Workload(random, leader.Rig);
+        var work = new Workload(random, leader.Rig, hasHugeKeys: seed % 10 == 0);
         List<(long Index, long Revision)> received = [(0, 0)];
         for (var round = 0; round < 10; round++)
         {
             for (var left = random.Next(4); left > 0; left--) work.Write();
             if (random.OneIn(2)) work.Compact();
+            if (round == 8) work.Erase();
             leader.Merge();
             var snapshot = leader.Flush();
             var list = (FileList)snapshot.References!.Keys!;

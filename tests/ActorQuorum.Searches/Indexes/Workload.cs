@@ -20,13 +20,13 @@ internal sealed class Workload
     private readonly string[] _prefixes;
     private readonly int _width;
 
-    public Workload(Random random, ValueRig rig)
+    public Workload(Random random, ValueRig rig, bool hasHugeKeys = false)
     {
         _random = random;
         _rig = rig;
-        var length = random.Pick(1, 1, 1, 126, 510, 600);
+        var length = hasHugeKeys ? random.Pick(16_370, 70_000) : random.Pick(1, 1, 1, 126, 510, 600);
         _prefixes = ["a", "akka-persistence/", new(random.Pick('k', '\u00ff'), length)];
-        _width = length > 1 ? random.Pick(8, 40) : random.Pick(8, 100, 500);
+        _width = hasHugeKeys ? 6 : length > 1 ? random.Pick(8, 40) : random.Pick(8, 100, 500);
         Reads = new(random, Model);
         foreach (var lease in s_leases) Apply(LeaseRequests.Grant(lease, 60));
         PutStretch();
@@ -39,6 +39,16 @@ internal sealed class Workload
     public Horizon Horizon { get; private set; } = new(CompactedRevision.None);
 
     public void Write() => _random.Pick<Action>(PutStretch, PutStretch, PutStretch, Overwrite, Mix, Mix, Revoke)();
+
+    public void PutStretch()
+    {
+        var prefix = _random.Pick(_prefixes);
+        var lease = DrawLease();
+        var stride = _random.Pick(1, 1, 2, 11);
+        var numbers = Enumerable.Range(_random.Next(_width / 2), _random.Next(1, _width)).Where((_, at) => at % stride == 0);
+        var puts = numbers.Select(number => DrawPut($"{prefix}{number:000}", lease));
+        foreach (var part in puts.Chunk(_random.Pick(20, 128))) Transact(part);
+    }
 
     public void Compact()
     {
@@ -64,12 +74,27 @@ internal sealed class Workload
         Horizon = Horizon with { All = Model.Revision };
     }
 
+    /// <summary>Leaves no version of the highest keys, or of any key. Older feature levels must keep the last tombstones.</summary>
+    public void Erase()
+    {
+        Transact([Txns.Delete(_random.OneIn(2) ? "\0" : DrawKey(), "\0")]);
+        if (Horizon.All < Model.Revision) _rig.Compact();
+        if (_rig.Store.Level >= _rig.Store.Commands.GetLevel(CommandKind.CompactPast, default))
+        {
+            Apply(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = Model.Revision }));
+            Model.AddEmptyRevision();
+        }
+
+        Horizon = Horizon with { All = Model.Revision };
+    }
+
     public void Check(ValueRig rig)
     {
         rig.Publish();
         var index = rig.Store.View.Index;
         Reads.Check(index, Horizon.Highest, Model.Revision);
         Reads.CheckWatch(rig.Store, Horizon.Highest);
+        index.Older.Found.MaxBytes.ShouldBeLessThanOrEqualTo(rig.Values.Options.CacheBytes / 8);
         index.Sizes.LatestDiskBytes.ShouldBe(SumLargeValues(Model.List(ModelRange.All)));
         if (rig.Store.Level < FeatureLevel.Appends) return;
         var lastChange = Model.Keys.Max(key => key[0].IsJournal ? key[0].Revision : 0);
@@ -86,20 +111,10 @@ internal sealed class Workload
     private RequestOp DrawPut(string key, long lease) =>
         Txns.Put(key, ValueRig.Text($"{_random.Next()}", _random.Pick(0, 5, 5, 5, 64, 65, 300)), lease: lease);
 
-    private void PutStretch()
-    {
-        var prefix = _random.Pick(_prefixes);
-        var lease = DrawLease();
-        var stride = _random.Pick(1, 1, 2, 11);
-        var numbers = Enumerable.Range(_random.Next(_width / 2), _random.Next(1, _width)).Where((_, at) => at % stride == 0);
-        var puts = numbers.Select(number => DrawPut($"{prefix}{number:000}", lease));
-        foreach (var part in puts.Chunk(_random.Pick(20, 128))) Transact(part);
-    }
-
     private void Overwrite()
     {
         var key = DrawKey();
-        for (var left = _random.Pick(1, 5, 30, 160); left > 0; left--)
+        for (var left = key.Length > 1000 ? 3 : _random.Pick(1, 5, 30, 160); left > 0; left--)
         {
             if (_random.OneIn(8)) Transact([Txns.Delete(key)]);
             var put = DrawPut(key, DrawLease()).RequestPut;
