@@ -30,7 +30,7 @@ internal sealed record Search(string Kind, string Name, Action Run)
     [
         ("faults", 24, seed => new SimulationRun(FullWorkload.For(seed)).Execute()),
         ("single", 28, seed => new SimulationRun(FocusOnOneFault(seed)).Execute()),
-        ("pressure", 24, seed => new PressureRun(new() { Seed = seed }).Execute()),
+        ("pressure", 24, seed => new PressureRun(new() { Seed = seed, IsHarsh = true }).Execute()),
         ("sick", 4, seed => new SickMinorityRun(new() { Seed = seed }).Execute()),
         ("full", 1, seed => new FullStoreRun(new() { Seed = seed }).Execute()),
         ("clusters", 8, seed => new JournalClustersRun(new() { Seed = seed, Duration = s_journalTime }).Execute()),

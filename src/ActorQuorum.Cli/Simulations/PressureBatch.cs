@@ -24,7 +24,7 @@ internal sealed class PressureBatch(TextWriter? trace, SeedRange seeds) : SeedSw
 
     protected override void Run(ulong seed)
     {
-        var run = new PressureRun(new() { Seed = seed, Trace = trace });
+        var run = new PressureRun(new() { Seed = seed, Trace = trace, IsHarsh = true });
         run.Execute();
         lock (Gate)
         {
@@ -37,7 +37,7 @@ internal sealed class PressureBatch(TextWriter? trace, SeedRange seeds) : SeedSw
     private static void PrintFailure(FailedSeed failed)
     {
         Console.WriteLine($"seed {failed.Seed} violated a guarantee under pressure: {failed.Reason}");
-        var run = new PressureRun(new() { Seed = failed.Seed, Trace = TextWriter.Null });
+        var run = new PressureRun(new() { Seed = failed.Seed, Trace = TextWriter.Null, IsHarsh = true });
         if (FailsAgain(run.Execute))
         {
             foreach (var line in run.Cluster.LastEvents) Console.WriteLine("  " + line);

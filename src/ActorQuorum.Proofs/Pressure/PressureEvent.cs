@@ -16,5 +16,6 @@ internal enum PressureEvent
     AccountCheck,
     SharedDisk,
     Crash,
+    PowerCut,
     DamagedIndex,
 }

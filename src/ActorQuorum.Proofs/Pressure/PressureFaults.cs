@@ -1,27 +1,34 @@
+using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Proofs.Loads;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
+using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.Proofs.Pressure;
 
 /// <summary>Injects the hardships of a shape, and tells the checks which failures they excuse.</summary>
-internal sealed class PressureFaults(PressureContext context)
+internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCalls)
 {
     private const int Reserve = PressureSettings.ReserveBytes;
 
     private static readonly TimeSpan s_samplePeriod = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_maxWaitForCall = TimeSpan.FromSeconds(2);
     private static readonly DiskLatency s_slowUpkeep = new(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(20));
     private static readonly long[] s_leftBytes = [Reserve / 8, Reserve / 2, Reserve, 2 * Reserve, 4 * Reserve];
 
     private readonly SimulatedCluster _cluster = context.Cluster;
     private readonly LoadShape _shape = context.Shape;
     private readonly HashSet<SimulatedNode> _sharing = [];
+    private readonly SplitMix64 _cutRandom = new(context.Shape.Seed ^ 0xC075_0FF0);
 
     /// <summary>A slow link and damage hit this member. Then crashes do too, so that the other two are a healthy majority.</summary>
     private readonly SimulatedNode _victim = context.Cluster.Nodes[(int)context.Random.Below(context.Cluster.Nodes.Count)];
+
+    /// <summary>The member whose power has just failed. It crashes in the same instant.</summary>
+    private SimulatedNode? _unpowered;
 
     private bool _hasEnded;
 
@@ -35,6 +42,8 @@ internal sealed class PressureFaults(PressureContext context)
     public TimeSpan? LackedMajorityAt { get; private set; }
 
     public TimeSpan? CrashedAt { get; private set; }
+
+    private bool AreAllRunning => _cluster.Nodes.All(node => node.IsRunning);
 
     public bool IsShared(SimulatedNode node) => _sharing.Contains(node);
 
@@ -95,6 +104,7 @@ internal sealed class PressureFaults(PressureContext context)
     /// <summary>A node may stop itself only because another program has filled its disk. It starts again when there is room.</summary>
     private void OnStopped(SimulatedNode node)
     {
+        if (node == _unpowered) return;
         if (!IsShared(node)) context.Report("NodesKeepRunning", $"{node.Name} has stopped itself: {node.Failure?.Message}");
         CrashedAt = context.Now;
         _cluster.Crash(node, CrashMode.ProcessOnly);
@@ -135,7 +145,36 @@ internal sealed class PressureFaults(PressureContext context)
     {
         var hasVictim = _shape.Has(Hardship.SlowLink) || _shape.Has(Hardship.IndexDamage);
         var node = hasVictim ? _victim : _cluster.Nodes[(int)context.Random.Below(_cluster.Nodes.Count)];
-        if (_cluster.Nodes.All(member => member.IsRunning))
+        if (cutsAtDiskCalls) CrashAtDiskCall(node);
+        else CrashNow(node);
+    }
+
+    /// <summary>If the node makes no suitable call in time, it crashes between two calls.</summary>
+    private void CrashAtDiskCall(SimulatedNode node)
+    {
+        var isWaiting = true;
+        PowerCuts.Aim(_cluster, _cutRandom, node, () => isWaiting && !_hasEnded && AreAllRunning, () =>
+        {
+            isWaiting = false;
+            _unpowered = node;
+            context.Count(PressureEvent.PowerCut);
+            context.After(TimeSpan.Zero, () =>
+            {
+                CrashNow(node);
+                _unpowered = null;
+                PowerCuts.InterruptStart(_cluster, _cutRandom, node);
+            });
+        });
+        context.After(s_maxWaitForCall, () =>
+        {
+            if (isWaiting && !_hasEnded) CrashNow(node);
+            isWaiting = false;
+        });
+    }
+
+    private void CrashNow(SimulatedNode node)
+    {
+        if (node == _unpowered || AreAllRunning)
         {
             _cluster.Crash(node, (CrashMode)context.Random.Below(Enum.GetValues<CrashMode>().Length));
             CrashedAt = context.Now;

@@ -28,7 +28,7 @@ internal sealed class PressureRun
     private readonly DiskAccounts _accounts;
     private readonly TimeSpan _settleTime;
 
-    /// <summary>Uses only the seed and the trace of the options.</summary>
+    /// <summary>Uses only the seed, the trace and the harshness of the options. In a harsh run, crashes hit calls of the disk.</summary>
     public PressureRun(SimulationOptions options)
     {
         Shape = LoadShape.Draw(options.Seed, PressureSettings.Scale);
@@ -37,7 +37,7 @@ internal sealed class PressureRun
         Cluster.Invariants.Snapshots.SampleBytes = PressureSettings.SegmentBytes / 4;
         foreach (var node in Cluster.Nodes) node.Disk.CapacityBytes = Shape.DiskBytes;
         _context = new(Cluster, Shape);
-        _faults = new(_context);
+        _faults = new(_context, cutsAtDiskCalls: options.IsHarsh);
         _writers = new(_context, _faults);
         _locks = new(_context, _faults);
         _watchers = new(_context);

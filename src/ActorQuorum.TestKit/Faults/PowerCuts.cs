@@ -19,28 +19,24 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
     private static readonly string[] s_calls =
         ["", "create", "rename", "delete", "delete", "directory", "snapshot", ValueFiles.Suffix, ValueFiles.IndexSuffix];
 
-    public void Begin() => after(random.Between(TimeSpan.Zero, s_maxPause), () =>
+    /// <summary>Lets the power fail at a later call of a node. The caller must then crash the node, after that call has ended.</summary>
+    public static void Aim(SimulatedCluster cluster, SplitMix64 random, SimulatedNode node, Func<bool> mayFail, Action failed)
     {
-        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
-        if (node.IsRunning) Aim(node, s_calls[random.Below(s_calls.Length)], random.Below(MaxPassedCalls));
-        Begin();
-    });
+        var word = s_calls[random.Below(s_calls.Length)];
+        var passedCalls = random.Below(MaxPassedCalls);
+        node.Disk.LosesPowerAt = call =>
+        {
+            var isAimedAt = SimulatedProcess.Running == node.Process && call.Contains(word, StringComparison.Ordinal);
+            if (!isAimedAt || !mayFail() || passedCalls-- > 0) return false;
+            cluster.TraceFault($"the power of {node.Name} fails before it can {call.Replace('\\', '/')}");
+            failed();
+            return true;
+        };
+    }
 
-    private void Aim(SimulatedNode node, string word, long passedCalls) => node.Disk.LosesPowerAt = call =>
+    /// <summary>In half of all cases, starts a crashed node and cuts its power again.</summary>
+    public static void InterruptStart(SimulatedCluster cluster, SplitMix64 random, SimulatedNode node)
     {
-        var isAimedAt = SimulatedProcess.Running == node.Process && call.Contains(word, StringComparison.Ordinal);
-        if (!isAimedAt || actions.IsDown(node) || node.IsOutOfService || passedCalls-- > 0) return false;
-        cluster.TraceFault($"the power of {node.Name} fails before it can {call.Replace('\\', '/')}");
-        after(TimeSpan.Zero, () => Cut(node));
-        return true;
-    };
-
-    private CrashMode DrawMode() => (CrashMode)random.Below(Enum.GetValues<CrashMode>().Length);
-
-    private void Cut(SimulatedNode node)
-    {
-        if (actions.IsDown(node) || node.IsOutOfService) return;
-        actions.TakeDown(node, DrawMode(), random.Between(TimeSpan.Zero, s_maxDowntime));
         if (random.Below(2) == 0) return;
         node.Disk.LosePowerAfter((int)random.Below(MaxCallsOfStart));
         try
@@ -53,6 +49,24 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
             cluster.TraceFault($"the start of {node.Name} ends with {failure.GetType().Name}");
         }
 
-        cluster.Crash(node, DrawMode());
+        cluster.Crash(node, DrawMode(random));
+    }
+
+    public void Begin() => after(random.Between(TimeSpan.Zero, s_maxPause), () =>
+    {
+        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+        if (node.IsRunning) Aim(cluster, random, node, () => IsUp(node), () => after(TimeSpan.Zero, () => Cut(node)));
+        Begin();
+    });
+
+    private static CrashMode DrawMode(SplitMix64 random) => (CrashMode)random.Below(Enum.GetValues<CrashMode>().Length);
+
+    private bool IsUp(SimulatedNode node) => !actions.IsDown(node) && !node.IsOutOfService;
+
+    private void Cut(SimulatedNode node)
+    {
+        if (!IsUp(node)) return;
+        actions.TakeDown(node, DrawMode(random), random.Between(TimeSpan.Zero, s_maxDowntime));
+        InterruptStart(cluster, random, node);
     }
 }

@@ -76,7 +76,7 @@ public sealed class PressureRunTests
         var missing = Enum.GetValues<PressureEvent>().ToHashSet();
         for (ulong seed = 1; seed <= MaxSweepSeeds && missing.Count > 0; seed++)
         {
-            var run = new PressureRun(new() { Seed = seed });
+            var run = new PressureRun(new() { Seed = seed, IsHarsh = true });
             Should.NotThrow(run.Execute, $"aq simulate --seed {seed} --runs pressure");
             missing.ExceptWith(run.Counts.Where(count => count.Value > 0).Select(count => count.Key));
         }
