@@ -29,6 +29,17 @@ public sealed class WatchTests
     }
 
     [Fact]
+    public void A_watch_without_deletes_is_woken_by_a_put_that_its_txn_deletes()
+    {
+        var woken = 0;
+        using var watch = _store.Watches.Open(new(new(Latin("a"), default)) { SkipsDeletes = true }, 0, () => woken++);
+        watch.TryWait().ShouldBeTrue();
+        Apply(Do(Put("a", "1"), Delete("a", ToTheEnd)));
+        woken.ShouldBe(1);
+        Read(watch).ShouldBe(["2 a=1"]);
+    }
+
+    [Fact]
     public void A_watch_is_woken_only_if_its_keys_change()
     {
         var woken = 0;

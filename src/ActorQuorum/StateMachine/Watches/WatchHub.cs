@@ -242,11 +242,13 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
 
     private void Wake(WatchGroup group, KeyVersion change, long first, List<Watch> woken)
     {
+        // A txn can both put and delete a key. The history lists only the last change, but a filter may pass the other one.
+        var hasChangedTwice = change.Older?.ModRevision == change.ModRevision;
         foreach (var watch in group.Watches)
         {
             // Skip watches that start at a later revision.
-            if (!watch.IsWaiting || change.ModRevision < watch.Next || !watch.Options.Accepts(change)) continue;
-            Wake(watch, first, woken);
+            if (!watch.IsWaiting || change.ModRevision < watch.Next) continue;
+            if (hasChangedTwice || watch.Options.Accepts(change)) Wake(watch, first, woken);
         }
     }
 
