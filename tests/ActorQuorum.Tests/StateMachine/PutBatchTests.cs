@@ -17,6 +17,22 @@ public sealed class PutBatchTests
 {
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 12)];
 
+    [Fact]
+    public void A_put_with_the_number_of_its_batch_happens_once()
+    {
+        var store = new KeyValueStore();
+        store.RaiseLevel(1, FeatureLevel.Current);
+        var number = new WriteNumber(1, 1, 0, 0);
+        var put = WriteEnvelope.AddNumber(StoredText.Put("a", "").Span, number);
+        var batch = WriteEnvelope.AddNumber(PutBatch.Encode([put], next => next), number with { IsFromNode = true });
+
+        store.Apply(2, batch).Error.ShouldBeNull();
+        store.Apply(3, batch);
+        store.Apply(4, put).Error.ShouldBeNull();
+
+        store.Revision.ShouldBe(2);
+    }
+
     [Theory]
     [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]

@@ -63,7 +63,10 @@ internal sealed class WriteSessions
         (session.LastUse, session.Floor) = (index, Math.Max(session.Floor, write.Floor));
         var seen = session.Search(session.Floor);
         RemoveResults(session, seen < 0 ? ~seen : seen);
-        Insert(session, ~session.Search(write.Number), new(write.Number, index, _kept.Keep(result)));
+
+        // A put in a batch can have the number of that batch, because a client chooses the id of its session.
+        var position = session.Search(write.Number);
+        if (position < 0) Insert(session, ~position, new(write.Number, index, _kept.Keep(result)));
         if (session.Results.Count > MaxResultsPerSession)
         {
             // Remove many at once, because each removal moves the whole list.
