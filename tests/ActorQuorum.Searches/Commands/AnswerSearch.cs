@@ -87,6 +87,9 @@ internal sealed class AnswerSearch(Random random)
         else if (hasWorkRoom && size * 2 < memory.MaxBytes) result.Error.ShouldBe(Refusal.NoMemory.Error);
         ((long)result.Payload.Length).ShouldBeLessThanOrEqualTo(Math.Max(roomBytes, MemoryBudget.SmallBytes));
 
+        // A txn holds its parts while it joins them.
+        if (operation.RequestTxn is not null) (2L * (result.Payload.Length - MemoryBudget.SmallBytes)).ShouldBeLessThanOrEqualTo(roomBytes);
+
         CommandResult Send(KeyValueStore store, bool hasCaller = true) =>
             isQuery ? store.View.Query(request) : store.Finish(store.Begin(1, request, hasCaller))!;
     }

@@ -80,6 +80,7 @@ internal sealed class BlockedSearch(Random random, bool hasIndexFiles)
         var version = _rig.Find(key);
         var location = version.Reference!.Value.Location;
         var before = Store.Revision;
+        CheckLostKey(version);
         Flip();
         _rig.Apply(command).ShouldBeNull();
         while (random.OneIn(3)) Store.Finish(Store.Continue()).ShouldBeNull();
@@ -102,6 +103,19 @@ internal sealed class BlockedSearch(Random random, bool hasIndexFiles)
         if (random.OneIn(2)) _rig.Apply(command)!.Revision.ShouldBe(_intact.Apply(_rig.Index, command).Revision);
 
         void Flip() => _rig.Disk.FlipBit(_rig.Values.Files.GetPath(ValueFiles.GetNumber(location)), (uint)location);
+    }
+
+    /// <summary>The operator must learn whether giving up costs the key or only its history. A copy elsewhere is not in use.</summary>
+    private void CheckLostKey(KeyVersion newest)
+    {
+        var view = Store.View;
+        var versions = view.Keys.Versions().Where(version => version.IsLive && version.HasKey(newest.Key)).Take(2).ToList();
+        var lost = random.Pick(versions);
+        LostKey.Group(view, [lost]).ShouldHaveSingleItem().IsCurrent.ShouldBe(lost.IsSame(newest));
+        var reference = newest.Reference!.Value;
+        var moved = KeyVersion.Restored(newest.Key, newest.ModRevision, 1, newest.Version, reference with { Location = 1 }, 0);
+        var older = KeyVersion.Restored(newest.Key, newest.ModRevision - 1, 1, newest.Version, reference, 0);
+        (LostKey.IsInUse(view, moved), LostKey.Group(view, [older])[0].IsCurrent).ShouldBe((false, false));
     }
 
     private void Unblock(byte[] command, KeyVersion version)

@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
@@ -62,6 +63,18 @@ internal static class Drive
         }
 
         return result;
+    }
+
+    /// <summary>Runs an action in the middle of a read, as another thread could. A read with fewer steps is not interrupted.</summary>
+    public static T Interrupt<T>(Func<T> read, int afterSteps, Action action)
+    {
+        using var meter = ReadMeter.Begin(afterSteps, _ =>
+        {
+            ReadMeter.Excuse();
+            action();
+            return long.MaxValue;
+        });
+        return read();
     }
 
     public static void Install(this KeyValueStore store, KeyValueStore leader)

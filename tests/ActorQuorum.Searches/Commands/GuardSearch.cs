@@ -4,6 +4,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Writes;
@@ -61,10 +62,11 @@ internal sealed class GuardSearch(Random random)
     /// <summary>A restarted member admits nobody until it has replayed each switch of authentication, or lost it to a new leader.</summary>
     private void CheckReplay()
     {
-        var lines = random.Few(6, () => random.Pick("enable", "disable", "user add ann", "put", "noop"));
+        var lines = random.Few(6, () => random.Pick("enable", "disable", "user add ann", "put", "grant", "noop"));
         var guard = new StartupAuthGuard(lines.Select((line, at) => line switch
         {
             "put" => new Entry(at + 1, 1 + (at / 2), EntryKind.Command, StoredText.Put("a", "")),
+            "grant" => new Entry(at + 1, 1 + (at / 2), EntryKind.Command, LeaseRequests.Grant(0, 1)),
             "noop" => new Entry(at + 1, 1 + (at / 2), EntryKind.Noop, Drive.Auth("enable")),
             _ => new Entry(at + 1, 1 + (at / 2), EntryKind.Command, Drive.Auth(line)),
         }));
@@ -73,7 +75,7 @@ internal sealed class GuardSearch(Random random)
         var state = new KeyValueStore().Publish(applied, isReplaced ? 10 : (applied + 1) / 2);
         var rest = isReplaced ? [] : lines[applied..];
         guard.GetState(state).IsEnabled.ShouldBe(rest.Any(line => line is "enable" or "disable"));
-        guard.IsReplaying(state).ShouldBe(rest.Any(line => line is not ("put" or "noop")));
+        guard.IsReplaying(state).ShouldBe(rest.Any(line => line is not ("put" or "grant" or "noop")));
     }
 
     private void CheckGiveUps()
@@ -93,6 +95,12 @@ internal sealed class GuardSearch(Random random)
         }
 
         revisions.SequenceEqual(values.Select(value => value.Revision)).ShouldBeTrue();
+        var whole = new GiveUpCommand(0, [.. values]);
+        (GiveUpCommand.Decode(whole.Encode().Span) is null).ShouldBe(values.Length > 1000);
+
+        // Only the node's own command may change an earlier entry.
+        var request = new GiveUpCommand(1, []).Encode()[Command.PrefixBytes..];
+        GiveUpCommand.Decode(Command.Encode(CommandKind.GiveUpValues, request.Span, default).Span).ShouldBeNull();
         var key = DrawKey(keyBytes);
         LostKey.GetName(key).ShouldMatch(@"^[a-z/%][\w/.%=-]*$");
         LostKey.GetName([.. key, 1]).ShouldNotBe(LostKey.GetName([.. key, 2]));

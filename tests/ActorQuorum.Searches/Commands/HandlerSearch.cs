@@ -1,9 +1,12 @@
+using System.Runtime.InteropServices;
+using System.Text;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Searches.Commands;
 
@@ -45,6 +48,36 @@ internal sealed class HandlerSearch(Random random)
         }
 
         Should.Throw<MissingProcessorException>(() => store.Apply(1, ProcessFields.Encode("other", default)));
+        FailOnOneMachine();
+        ReadLargeRange();
+    }
+
+    /// <summary>A lack of memory differs between members, so only the leader's draft may turn it into a result.</summary>
+    private void FailOnOneMachine()
+    {
+        var failure = random.Pick<Exception>(new InsufficientMemoryException(), new InsufficientExecutionStackException());
+        var store = new KeyValueStore(processors: Drive.Register((_, _) => throw failure)).Load();
+        var command = ProcessFields.Encode("p", default);
+        new ProcessorDraft(store.View.Index, 1, store.Handlers).Evaluate(ProcessFields.Of(command), 1).Error.ShouldContain("failed");
+        Record.Exception(() => store.Apply(1, command)).ShouldBe(failure);
+    }
+
+    /// <summary>A handler gets all values of a large range, but only the first 4 MiB from the disk stay in memory for certain.</summary>
+    private void ReadLargeRange()
+    {
+        var valueBytes = random.Next(300_000, 600_000);
+        List<Bytes> values = [];
+        var rig = new ValueRig(processors: Drive.Register((store, payload) =>
+        {
+            values.AddRange(store.Range(StoreRange.All).Select(pair => pair.Value));
+            values.Count(value => MemoryMarshal.TryGetArray(value.Memory, out _)).ShouldBe((4 << 20) / valueBytes);
+            GC.Collect();
+            return string.Concat(values.Select(value => (char)value.Span[valueBytes - 1]));
+        }));
+        const string Letters = "abcdefghijklmnop";
+        foreach (var letter in Letters) rig.Put($"{letter}", new(letter, valueBytes));
+        rig.Values.New.WriteAll();
+        Encoding.UTF8.GetString(rig.Apply(ProcessFields.Encode("p", default))!.Payload.Span).ShouldBe(Letters);
     }
 
     private Bytes Handle(ProcessorTransaction store, Bytes payload)
@@ -69,6 +102,13 @@ internal sealed class HandlerSearch(Random random)
                     _error = excess > 0 ? "a result over" : null;
                     return new(s_zeros.AsMemory(0, ProcessorTransaction.ResultLimitBytes + excess));
                 case 3:
+                    Exception? refusal = null;
+                    var thread = new Thread(() => refusal = Record.Exception(() => store.Put("other thread", "")));
+                    thread.Start();
+                    thread.Join();
+                    refusal.ShouldBeOfType<InvalidOperationException>();
+                    break;
+                case 4:
                     _error = "failed";
                     random.Pick<Action>(ProcessorRun.ThrowIfInHandler, () => store.Put("", ""), () => store.Range(StoreRange.All, 0))();
                     break;

@@ -50,10 +50,12 @@ internal sealed class OutcomeSearch(Random random)
             if (step > 150 && random.OneIn(15)) _rig.Flush();
             var batch = Evaluate();
             var parts = OutcomeParts.Encode(batch, random.Pick(20, 100, 10_000));
+            if (parts.Count > 1 && random.OneIn(8)) SendBroken(parts);
             var count = random.OneIn(5) ? random.Next(parts.Count) : parts.Count;
             for (var i = 0; i < count; i++)
             {
                 (OutcomeParts.Is(parts[i].Span), ProcessFields.Is(parts[i].Span)).ShouldBe((true, false));
+                if (random.OneIn(2)) _rig.Store.Outcomes.Read(_rig.Index + 1, parts[i][Command.PrefixBytes..]);
                 _rig.Apply(parts[i])!.Error.ShouldBeNull();
                 _rig.Store.Outcomes.Parts.IsOpenAt(_rig.Index).ShouldBe(i < parts.Count - 1);
                 _rig.Store.Outcomes.Parts.IsOpenAt(_rig.Index - i - 1).ShouldBeFalse();
@@ -66,6 +68,19 @@ internal sealed class OutcomeSearch(Random random)
     }
 
     private void Apply(ReadOnlyMemory<byte> command) => _rig.Apply(command).ShouldEqual(_plain.Apply(_rig.Index, command));
+
+    /// <summary>Parts that lack their beginning, or have another entry between them, must have no effect.</summary>
+    private void SendBroken(List<ReadOnlyMemory<byte>> parts)
+    {
+        var cut = random.Next(1, parts.Count);
+        foreach (var part in parts.Take(random.Pick(0, cut))) _rig.Apply(part);
+        _rig.Apply(random.OneIn(2) ? Drive.Auth("enable") : parts[0][..(Command.PrefixBytes + random.Next(2))]);
+        foreach (var part in parts.Skip(cut))
+        {
+            _rig.Apply(part)!.Error.ShouldBeNull();
+            (_rig.Store.Outcomes.Results.Length, _rig.Store.Outcomes.Parts.IsOpenAt(_rig.Index)).ShouldBe((0, false));
+        }
+    }
 
     private ReadOnlyMemory<byte> DrawCommand()
     {

@@ -44,11 +44,20 @@ internal sealed class UnfinishedSearch(Random random)
         }
     }
 
-    private void Apply(ReadOnlyMemory<byte> command) => _store.Finish(_store.Begin(1, command), () =>
+    /// <summary>Other actors share the thread, so no step may change many keys.</summary>
+    private void Apply(ReadOnlyMemory<byte> command)
     {
-        _store.Compactions.FreeBatch();
-        if (random.OneIn(2)) CheckVisible();
-    })!.Error.ShouldBeNull();
+        var before = _store.Index.Live;
+        var steps = 0;
+        _store.Finish(_store.Begin(1, command), () =>
+        {
+            steps++;
+            _store.Compactions.FreeBatch();
+            if (random.OneIn(2)) CheckVisible();
+        })!.Error.ShouldBeNull();
+        var deleted = before - _store.Index.Live;
+        steps.ShouldBeGreaterThanOrEqualTo(deleted > 2000 ? 2 : deleted > 16 ? 1 : 0);
+    }
 
     /// <summary>An expiry removes what fits into 2,000 keys, and at least one lease. It tells the leader to try the others again.</summary>
     private void Expire()

@@ -40,7 +40,7 @@ internal sealed class ComparedStore : ISnapshotSink, ISnapshotSource
         "raise" => Raise((int)number),
         "apply" => Apply(number, bytes),
         "query" => Describe(_store.View.Query(bytes)),
-        "digest" => $"{ContentDigest.Compute(_store.View)} {_store.View.Index.Live}",
+        "digest" => $"{ContentDigest.Compute(_store.View)} {_store.View.Index.Live} {Scan()}",
         "save" => Save(),
         "restore" => Restore(bytes),
         "open" => Open(bytes, maxLevel: number),
@@ -67,6 +67,13 @@ internal sealed class ComparedStore : ISnapshotSink, ISnapshotSource
         var refusal = _store.Commands.Validate(command, out var processor);
         if (processor is not null) return processor;
         return $"{refusal?.Error} {CommandGrowth.GetMaxBytes(command)} {Describe(_store.Apply(index, command))}";
+    }
+
+    private ulong? Scan()
+    {
+        using var scan = new DigestScan(_store.View, _store.Revision);
+        scan.Advance(int.MaxValue);
+        return scan.Finish();
     }
 
     private string Save()

@@ -19,6 +19,20 @@ internal sealed class ReleaseSearch(int seed)
     [SearchKind("release", seeds: 12)]
     public static void Run(ulong seed) => new ReleaseSearch((int)seed).Run();
 
+    [SearchKind("oddcommands", seeds: 3)]
+    public static void RunOdd(ulong seed) => new ReleaseSearch((int)seed).SendOddCommands();
+
+    private void SendOddCommands()
+    {
+        foreach (var (index, command) in new OddLog(_random, separatesBatches: true).Draw())
+        {
+            Compare("raise", Math.Min(Release.Last.Level, seed % 3 == 0 ? 1 + (index / 280) : int.MaxValue));
+            Send(index, command.ToArray());
+            if (_random.OneIn(10)) Compare("digest");
+            if (_random.OneIn(100)) Compare("restore", bytes: Convert.FromBase64String(Compare("save")));
+        }
+    }
+
     private void Run()
     {
         var log = DrawLog();
