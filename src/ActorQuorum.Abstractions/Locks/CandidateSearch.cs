@@ -26,8 +26,11 @@ internal sealed class CandidateSearch(QuorumStore store)
             var (found, revision) = await store.RangeAsync(Candidate.First(name), cancellationToken).AnyContext();
             var oldest = found.Kvs.FirstOrDefault();
             if (oldest is null || CandidateKey.Matches(name, oldest)) return (oldest, null, revision);
-            var (first, _) = await ScanAsync(name, revision, cancellationToken).AnyContext();
+            var (first, _) = await ScanAsync(name, long.MaxValue, cancellationToken).AnyContext();
             if (first is null) return (null, oldest, revision);
+
+            // The earlier candidates have left since the first read. Among later ones, the scan can miss the oldest.
+            if (first.CreateRevision > revision) continue;
             (found, revision) = await store.RangeAsync(new RangeRequest { Key = first.Key }, cancellationToken).AnyContext();
             if (found.Kvs is [var current] && current.CreateRevision == first.CreateRevision) return (current, null, revision);
         }
@@ -74,7 +77,7 @@ internal sealed class CandidateSearch(QuorumStore store)
         }
     }
 
-    /// <summary>Finds the oldest and the newest candidate that joined up to a past revision.</summary>
+    /// <summary>Finds the oldest and the newest candidate that joined up to a revision.</summary>
     private async Task<(KeyValue? Oldest, KeyValue? Newest)> ScanAsync(ByteString name, long revision, CancellationToken cancellationToken)
     {
         KeyValue? oldest = null, newest = null;

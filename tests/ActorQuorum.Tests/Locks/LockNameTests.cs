@@ -29,6 +29,23 @@ public sealed class LockNameTests : IAsyncLifetime
         (await locks.FindHolderAsync("orders", default).InTime()).ShouldNotBeNull().Id.ShouldNotBe(lease);
     }
 
+    [Fact]
+    public async Task A_holder_is_found_behind_data_although_it_changes_during_the_search()
+    {
+        var lease = await Node.Leases.GrantAsync(TimeSpan.FromMinutes(10)).InTime();
+        await Node.Store.PutAsync("orders/data", "").InTime();
+        await Node.Store.PutAsync($"orders/{lease:x}-1", "", lease).InTime();
+        await using var locks = new QuorumLocks(new(new InterruptedGateway(Node.Store.Gateway, HandOverAsync)));
+
+        (await locks.FindHolderAsync("orders", default).InTime()).ShouldNotBeNull().Id.ShouldBe(lease);
+
+        async Task HandOverAsync()
+        {
+            await Node.Store.PutAsync($"orders/{lease:x}-2", "", lease);
+            await Node.Store.DeleteAsync($"orders/{lease:x}-1");
+        }
+    }
+
     /// <summary>The keys are those of etcd's clients for Go and Node.js, and of earlier releases.</summary>
     [Theory]
     [InlineData("ff", 255)]
@@ -61,5 +78,17 @@ public sealed class LockNameTests : IAsyncLifetime
 
         // Earlier releases and etcd's clients look for this key.
         (await Node.Store.RangeAsync(StoreRange.StartingWith("a/b/c/")).InTime()).Count.ShouldBe(1);
+    }
+
+    private sealed class InterruptedGateway(IStoreGateway inner, Func<Task> beforeSecondQuery) : GatewayDecorator(inner)
+    {
+        private int _queries;
+
+        public override async Task<CommandResult> QueryAsync(
+            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        {
+            if (++_queries == 2) await beforeSecondQuery();
+            return await base.QueryAsync(query, consistency, cancellationToken);
+        }
     }
 }
