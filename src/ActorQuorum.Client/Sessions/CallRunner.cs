@@ -3,6 +3,7 @@ using ActorQuorum.Client.Streamed;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -175,7 +176,7 @@ internal sealed class CallRunner(Session session)
         try
         {
             // An attempt that has begun must not count as unsent.
-            if (rules.First is null) await session.AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
+            if (rules.First is null) await AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
             var answer = await (rules.Supervision == Supervision.None
                 ? endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken)
                 : new SupervisedAttempt<T>(session, endpoint, start, rules).RunAsync(cancellationToken)).AnyContext();
@@ -192,6 +193,14 @@ internal sealed class CallRunner(Session session)
             if (wasSent && (!session.HasRecentAnswer || e is CallFailedException)) _ = endpoint.Health.CheckAsync();
             throw;
         }
+    }
+
+    /// <summary>The client can move to another cluster during the check, and a write in doubt must not follow it.</summary>
+    private async Task AdmitAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
+    {
+        var stay = session.Home.Stay;
+        await session.AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
+        if (stay.HasEnded) throw new CallFailedException(CallFailure.NotSent, ClusterStay.EndReason) { Address = endpoint.Address };
     }
 
     private async Task ProbeAsync(Failover failover, Endpoint endpoint, TimeSpan timeout, CancellationToken cancellationToken)

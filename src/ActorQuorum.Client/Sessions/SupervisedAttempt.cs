@@ -1,6 +1,7 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Sessions;
@@ -27,11 +28,15 @@ internal sealed class SupervisedAttempt<T>(
 
     private readonly int _generation = endpoint.Link.Generation;
     private readonly bool _knewNode = endpoint.Health.KnowsNode;
+    private readonly ClusterStay _stay = session.Home.Stay;
     private volatile AsyncUnaryCall<T>? _original;
     private volatile bool _hasPassedCheck;
     private volatile bool _hasSentCopy;
 
     private bool IsResponseArriving => _original?.ResponseHeadersAsync.IsCompletedSuccessfully == true;
+
+    /// <summary>A write that may have taken effect in one cluster is not copied to the next.</summary>
+    private bool IsSafeToCopy => rules.Repetition == Repetition.Harmless || !_stay.HasEnded;
 
     /// <exception cref="CallFailedException">The attempt has failed, or is given up.</exception>
     public async Task<T> RunAsync(CancellationToken cancellationToken)
@@ -95,7 +100,7 @@ internal sealed class SupervisedAttempt<T>(
         while (!ended.IsCancellationRequested)
         {
             var pause = s_minCopyPause / 4;
-            if (!IsResponseArriving && MayReachAnotherNode() && session.TryBeginCopy())
+            if (IsSafeToCopy && !IsResponseArriving && MayReachAnotherNode() && session.TryBeginCopy())
             {
                 if (copies.Count == MaxCopies) await EndAsync(copies.Dequeue()).AnyContext();
                 var copy = new CancellationTokenSource();
