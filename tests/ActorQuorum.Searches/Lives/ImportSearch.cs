@@ -1,5 +1,6 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
+using ActorQuorum.Platform;
 using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches.Lives;
@@ -15,13 +16,14 @@ internal sealed class ImportSearch(Random random)
     private int _serial;
 
     [SearchKind("imports", seeds: 3)]
-    public static void Run(ulong seed) => JournalSite.Run(seed, rounds: 120, random => new ImportSearch(random).RunAsync());
+    public static void Run(ulong seed) => JournalSite.Run(seed, rounds: 150, random => new ImportSearch(random).RunAsync());
 
     private async Task RunAsync()
     {
         if (random.OneIn(3)) await _target.GrowAsync();
         var exports = await LiveAsync();
         if (random.OneIn(3)) await ContinueAsync(random.Pick(exports), random.Pick(random.OneIn(3) ? await LiveAsync() : exports));
+        else if (random.OneIn(3)) await random.Pick<Func<Export, Task>>(ExtendAsync, ExtendAsync, MoveAsync, DowngradeAsync)(exports[^1]);
         else await random.Pick<Func<Export, Task>>(EditAsync, SpoilAsync, InterruptAsync, ChangeFileAsync, CompeteAsync)(exports[^1]);
     }
 
@@ -67,6 +69,57 @@ internal sealed class ImportSearch(Random random)
         var isRefused = await IsRefusedAsync(next.File);
         isRefused.ShouldBe(isSameLife ? next.DeletedTo > stored.State.Length : isLonger || overlaps);
         (await _target.RecoverAsync(_id)).ShouldBe(isLonger && !isRefused ? next.State : stored.State);
+    }
+
+    /// <summary>A file has only later events, and perhaps says that some are deleted. It must leave no hole unnoticed.</summary>
+    private async Task ExtendAsync(Export export)
+    {
+        await _target.Connect().ImportAsync(export.File);
+        var actor = await _target.Connect().StartAsync(_id);
+        await actor.PersistAsync(++_serial);
+        var head = actor.State.Length;
+        var numbers = Enumerable.Range(head + 1, 4).Where(number => number == head + 4 || !random.OneIn(4)).ToList();
+        var missing = Enumerable.Range(head + 1, 5).Except(numbers).First();
+        List<ExportItem> file = [.. numbers.Select(number => new ExportedEvent(new(0, _id, ListActor.ToEvent(number, -number, "later"))))];
+        var overlaps = random.OneIn(2);
+        if (overlaps) file.Insert(0, (await _target.Connect().ExportAsync(_id)).File.OfType<ExportedEvent>().Last());
+        var deletedTo = random.Pick(0, head + random.Next(1, 4));
+        if (deletedTo > 0) file.Add(new ExportedRecord(_id, new(deletedTo, Writer: 0), NeedsSnapshot: true, Checksum: 0));
+
+        // Nothing confirms this snapshot, so an id with events of its own must not get it.
+        var basis = random.Pick<EventMark?>(null, new(head, Writer: 0), new(head, Writer: 1));
+        file.Add(new ExportedSnapshot(_id, head, ListActor.ToSnapshot([-1]) with { Basis = basis }));
+        if (overlaps ? missing <= deletedTo : missing == head + 1 || deletedTo > 0)
+        {
+            (await IsRefusedAsync(file)).ShouldBeTrue();
+            return;
+        }
+
+        var import = await _target.Connect().ImportAsync(file);
+        import.Snapshots.ShouldBe(0);
+        if (deletedTo == 0) import.IncompleteIds.Count.ShouldBe(numbers.Count < 4 ? 1 : 0);
+        (await _target.RecoverAsync(_id)).ShouldBe([.. actor.State, .. numbers.Select(number => -number)]);
+    }
+
+    /// <summary>The journal grows during an import. A second run finishes what that has interrupted.</summary>
+    private async Task MoveAsync(Export export)
+    {
+        if (!await JournalSite.SucceedsAsync(_target.Connect(_target.Overtake(_target.GrowAsync, within: 16)).ImportAsync(export.File)))
+        {
+            await _target.Connect().SettleAsync();
+            await _target.Connect().ImportAsync(export.File);
+        }
+
+        (await _target.RecoverAsync(_id)).ShouldBe(export.State);
+    }
+
+    /// <summary>A cluster without records takes the events and the snapshots.</summary>
+    private async Task DowngradeAsync(Export export)
+    {
+        if (export.DeletedTo == export.State.Length) return;
+        var older = new JournalSite(random, random.Next(FeatureLevel.Appends - 1, FeatureLevel.IdRecords));
+        await older.Connect().ImportAsync(export.File);
+        (await older.RecoverAsync(_id)).ShouldBe(export.State);
     }
 
     /// <summary>No snapshot may hide an edit.</summary>

@@ -31,6 +31,15 @@ internal sealed class JournalSite(Random random, int level = FeatureLevel.Curren
     /// <summary>Gets each command before its cluster does, and can throw.</summary>
     public Action<LevelCluster, ReadOnlyMemory<byte>>? OnCommand { get; set; }
 
+    /// <summary>The addresses that answer no request.</summary>
+    public HashSet<string> Stopped { get; } = [];
+
+    /// <summary>If false, only appends can change the records of ids.</summary>
+    public bool TakesChanges { get; set; } = true;
+
+    /// <summary>The clusters refuse a read with a higher limit.</summary>
+    public int MaxPageKeys { get; set; } = int.MaxValue;
+
     public LevelCluster this[string name] =>
         Clusters.TryGetValue(name, out var found) ? found : Clusters[name] = new LevelCluster(++_lastRaftId).Raise(Level);
 
@@ -63,12 +72,22 @@ internal sealed class JournalSite(Random random, int level = FeatureLevel.Curren
 
     public void Restore(string name, Func<ulong, LevelCluster> backup) => Clusters[name] = backup(++_lastRaftId);
 
+    public async Task RestoreAndAcceptAsync(string name, Func<ulong, LevelCluster> backup)
+    {
+        Restore(name, backup);
+        foreach (var keys in Clusters.Count > 1 ? Keys : [])
+            await new JournalGrowth(new(Link(Clusters.Keys), keys) { TakesAnyMap = true }).AcceptAsync(name, null, default);
+    }
+
     public QuorumStore Open(string name, Func<Task>? beforeRequest = null) => new(new Gateway(this, name, beforeRequest));
 
     public ClusterLinks Link(IEnumerable<string> named, Func<Task>? beforeRequest = null) =>
         new(named.ToDictionary(name => name, name => Open(name, beforeRequest)), cluster => Open(cluster.Endpoints, beforeRequest));
 
     public PluginProcess Connect(Func<Task>? beforeRequest = null) => new(Keys, keys => new(Link(["first"], beforeRequest), keys));
+
+    /// <summary>Returns a process that names all clusters, so it has no map before its first request.</summary>
+    public PluginProcess ConnectToAll() => new(Keys, keys => new(Link(Clusters.Keys), keys));
 
     /// <summary>Returns the stored keys of some kinds, from all clusters.</summary>
     public List<KeyValue> List(string letters) =>
@@ -137,6 +156,9 @@ internal sealed class JournalSite(Random random, int level = FeatureLevel.Curren
         public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
         {
             if (beforeRequest is not null) await beforeRequest().WaitAsync(cancellationToken).AnyContext();
+            RequireRunning();
+            if (!site.TakesChanges && command.Span[1] == (byte)CommandKind.ChangeJournal)
+                throw new QuorumException(QuorumError.Refused, "the cluster has no room");
             site.OnCommand?.Invoke(site[name], command);
             return site[name].Propose(command);
         }
@@ -145,10 +167,19 @@ internal sealed class JournalSite(Random random, int level = FeatureLevel.Curren
             ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
         {
             if (beforeRequest is not null) await beforeRequest().WaitAsync(cancellationToken).AnyContext();
+            RequireRunning();
+            if (site.MaxPageKeys < int.MaxValue && Command.TryDecode(query, out _, out var request)
+                && RangeRequest.Parser.ParseFrom(request.Span).Limit > site.MaxPageKeys)
+                throw new QuorumException(QuorumError.Refused, "the answer is too large");
             return site[name].Query(query);
         }
 
         public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
             throw new NotSupportedException("These searches have only current queries.");
+
+        private void RequireRunning()
+        {
+            if (site.Stopped.Contains(name)) throw new QuorumException(QuorumError.NoLeader, "the cluster is down");
+        }
     }
 }

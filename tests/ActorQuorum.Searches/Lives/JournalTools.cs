@@ -20,11 +20,13 @@ internal static class JournalTools
         foreach (var router in process.Routers) await new RecordMover(router).SettleAsync(default);
     }
 
-    public static async Task<List<FoundEvent>> QueryAsync(this PluginProcess process, string? tag = null)
+    public static Task<List<FoundEvent>> QueryAsync(this PluginProcess process, string? tag = null) =>
+        new SlicedQueries(process.Journal, IsLive: false).ByTagAsync(tag, JournalPosition.Start).ListAsync();
+
+    public static async Task<List<T>> ListAsync<T>(this IAsyncEnumerable<IEnumerable<T>> pages)
     {
-        List<FoundEvent> found = [];
-        await foreach (var page in new SlicedQueries(process.Journal, IsLive: false).ByTagAsync(tag, JournalPosition.Start))
-            found.AddRange(page);
+        List<T> found = [];
+        await foreach (var page in pages) found.AddRange(page);
         return found;
     }
 

@@ -49,6 +49,8 @@ internal sealed class LevelCluster(ulong raftId)
         };
     }
 
+    public void SkipRevisions(int count) => Apply(SkipCommand.Encode(new(Target: Revision + count, Fallback: 2)));
+
     public CommandResult Propose(ReadOnlyMemory<byte> command)
     {
         Command.TryDecode(command, out var kind, out var request).ShouldBeTrue();

@@ -34,6 +34,7 @@ internal sealed class LifeSearch(Random random)
         {
             if (random.OneIn(10)) _site.Upgrade(_site.Level + 1);
             if (random.OneIn(10)) await MoveAsync();
+            if (_site.Level == FeatureLevel.JournalClusters && random.OneIn(6)) await UpgradeOneAsync();
             var act = random.Pick<Func<Life, Task>>(
                 WriteAsync, WriteAsync, SaveAsync, SaveAsync, DeleteEventsAsync, DeleteEventsAsync, DeleteSnapshotsAsync, EraseAsync);
             await act(random.Pick(_lives));
@@ -46,6 +47,9 @@ internal sealed class LifeSearch(Random random)
     private void Remember(LevelCluster cluster, ReadOnlyMemory<byte> command)
     {
         Command.TryDecode(command, out var kind, out var request).ShouldBeTrue();
+        if (kind == CommandKind.PurgeJournal && random.OneIn(8))
+            throw new QuorumException(random.Pick(QuorumError.NoLeader, QuorumError.OutcomeUnknown), "the leader has changed");
+
         // Permissions are checked for these keys.
         if (Command.IsForJournal(kind))
             _site.Keys.Select(keys => keys.Prefix).ShouldContain(JournalCommands.ReadKeys(kind, request)!.Prefix);
@@ -53,6 +57,13 @@ internal sealed class LifeSearch(Random random)
             ? cluster.Level >= FeatureLevel.IdRecords && JournalChange.Read(request)!.Step is not IdErasure
             : cluster.Level >= FeatureLevel.JournalClusters && kind is CommandKind.MapJournal or CommandKind.DeleteEvents;
         if (isRepeatable) _repeatable.Add((cluster, command));
+    }
+
+    /// <summary>A move cannot settle while one of its clusters has no records.</summary>
+    private Task UpgradeOneAsync()
+    {
+        random.Pick(_site.Clusters.Values.ToList()).Raise(FeatureLevel.Current);
+        return _site.Connect().SettleAsync();
     }
 
     private Task MoveAsync() => random.OneIn(3) ? _site.Connect().SettleAsync() : _site.GrowAsync();

@@ -1,5 +1,4 @@
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Growth;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Tests.Searches;
@@ -158,9 +157,7 @@ internal sealed class OvertakingSearch(Random random)
         var stale = await _site.Connect().StartAsync(_id);
         var (name, backup) = random.Pick(_backups);
         _steps.Add($"restore {name} from backup {_backups.IndexOf((name, backup))}");
-        _site.Restore(name, backup);
-        foreach (var keys in _site.Keys)
-            await new JournalGrowth(new(_site.Link(_site.Clusters.Keys), keys) { TakesAnyMap = true }).AcceptAsync(name, null, default);
+        await _site.RestoreAndAcceptAsync(name, backup);
         _stateAtStart = 0;
         await CheckRestoredAsync();
         _steps.Add("upgrade");

@@ -129,7 +129,7 @@ internal sealed class LiveQuerySearch(Random random)
     private void Start(string? id)
     {
         var slices = random.OneIn(2) ? SliceRange.All : SliceRange.ForWorker(random.Next(4), 4);
-        var queries = new SlicedQueries(random.Pick(Shared, _journal.Connect()), IsLive: true) { Slices = slices };
+        var queries = new SlicedQueries(random.Pick(Shared, _journal.Connect(), _journal.ConnectToAll()), IsLive: true) { Slices = slices };
         var own = _journal.Events.Where(next => id is null ? slices.Contains(SliceRange.GetSlice(next.Id)) : next.Id == id);
         var tag = random.Pick(null, "t");
         var from = random.Next(4);

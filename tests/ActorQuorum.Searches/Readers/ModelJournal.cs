@@ -55,6 +55,13 @@ internal sealed class ModelJournal
             cluster => Clusters[Array.IndexOf(s_names, cluster.Name)].Open(isReader)),
         _keys);
 
+    /// <summary>Returns a reader that names all clusters, so it must search the map.</summary>
+    public JournalRouter ConnectToAll() => new(
+        new(
+            Clusters.Index().ToDictionary(next => s_names[next.Index], next => next.Item.Open(isReader: true)),
+            cluster => Clusters[Array.IndexOf(s_names, cluster.Name)].Open(isReader: true)),
+        _keys);
+
     /// <summary>Stores one record. Each event has its name as its manifest.</summary>
     public async Task<List<ModelEvent>> WriteAsync(string? id = null, string? tag = null)
     {

@@ -1,0 +1,203 @@
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Projections;
+using ActorQuorum.Searches.Lives;
+using ActorQuorum.Stores;
+using ActorQuorum.Tests.Searches;
+
+namespace ActorQuorum.Searches.Readers;
+
+/// <summary>
+/// The registrars of a projection take single steps in any order. An order is carried out once, and only when it is whole and no worker
+/// runs. Restores, imports and gaps wait for a decision.
+/// </summary>
+internal sealed class RegistrarSearch(Random random)
+{
+    private const string Name = "p";
+    private const string Folder = $"akka-projections/{Name}/";
+
+    private readonly JournalSite _site = new(random) { Keys = [new("j")] };
+    private readonly string _id = $"{random.Next()}";
+
+    private QuorumStore Store => _site.Open("first");
+
+    private ProjectionAdmin Admin => new(_site.Connect().Journal);
+
+    private ProjectionPlan Plan =>
+        field ??= new(Name, _site.Connect().Journal, Store, Tag: null, (_, _, _, _) => Task.CompletedTask) { MaxKeptBytes = 1 };
+
+    [SearchKind("registrars", seeds: 2)]
+    public static void Run(ulong seed) => JournalSite.Run(seed, rounds: 40, random => new RegistrarSearch(random).RunAsync());
+
+    private async Task RunAsync()
+    {
+        await WriteAsync();
+        if (random.OneIn(3))
+        {
+            await BeginAsync();
+            return;
+        }
+
+        if (random.OneIn(2)) await GrowAsync();
+        (await Admin.ReadAsync(Name, default)).ShouldAllBe(stored => !stored.MayBeWorking);
+        await PollAsync(reports: random.OneIn(2));
+        for (var step = 0; step < 3; step++)
+        {
+            await random.Pick<Func<Task>>(OrderAsync, OrderAsync, LoseAsync, StopAsync, ImportAsync, RestoreOrderAsync, JoinAsync)();
+            await Admin.OrderAsync(Name, JournalPosition.Start, default);
+            (await PollAsync()).MayWork.ShouldBeTrue();
+            (await ReadPositionAsync()).ShouldBe($"{JournalPosition.Start}");
+        }
+    }
+
+    private async Task<JournalPosition> WriteAsync()
+    {
+        await (await _site.Connect().StartAsync(_id)).PersistAsync(0);
+        return await Admin.FindEndAsync(default);
+    }
+
+    private async Task GrowAsync()
+    {
+        var name = $"c{_site.Clusters.Count}";
+        await new JournalGrowth(_site.Connect().Journal) { FirstEndpoints = "first" }.AddAsync(name, name, relieves: null, default);
+    }
+
+    private Task<ProjectionFolder> OpenAsync() => ProjectionFolder.OpenAsync(Plan, default);
+
+    private async Task<string> ReadPositionAsync() => string.Join(' ', (await OpenAsync()).ReadPositions());
+
+    private async Task<ProjectionStatus> PollAsync(bool reports = true, Func<Task>? afterStep = null)
+    {
+        await Plan.Journal.RequireAllAsync(default);
+        var status = new ProjectionStatus(Plan, new(Plan, () => { }), "own");
+        status.OnRead(await OpenAsync(), _site.Clusters.Count);
+        foreach (var registrar in random.Few(2, () => random.Pick(status.Registrars)).Concat(status.Registrars))
+        {
+            registrar.Poll(await OpenAsync(), reports, default);
+            await registrar.Round;
+            registrar.Problem.ShouldBeNull();
+            if (afterStep is not null) await afterStep();
+        }
+
+        status.OnRead(await OpenAsync(), _site.Clusters.Count);
+        return status;
+    }
+
+    /// <summary>Offsets of version 0.11 name no journal. They count only if this one has issued them, and was not restored since.</summary>
+    private async Task BeginAsync()
+    {
+        var end = await WriteAsync();
+        var stored = random.Pick(end, end, JournalPosition.After(1), end.With(1, 0));
+        await Store.PutAsync($"{Folder}offsets/0000", $"{stored}");
+        var isRestored = random.OneIn(3);
+        if (isRestored) _site.Restore("first", _site["first"].SaveBackup());
+        (await PollAsync()).MayWork.ShouldBe(stored == end && !isRestored);
+        (await ReadPositionAsync()).ShouldBe($"{(stored == end ? end : JournalPosition.Start)}");
+        (await Admin.ReadAsync(Name, default))[0].MayHaveForgotten.ShouldBe(stored == end);
+    }
+
+    private async Task OrderAsync()
+    {
+        var before = await ReadPositionAsync();
+        var target = await WriteAsync();
+        var tool = new ProjectionAdmin(_site.Connect(_site.Interrupt(48)).Journal);
+        await JournalSite.SucceedsAsync(tool.OrderAsync(Name, target, default));
+        if (!(await Admin.ReadAsync(Name, default)).All(stored => stored.HasOrder)) await PollAsync();
+        await Admin.OrderAsync(Name, target, default);
+
+        // A worker begins after a registrar has read the folder.
+        var outdated = await OpenAsync();
+        (await outdated.TryClaimAsync(new("other", [SliceRange.All], ""), lease: 0, default)).ShouldBeTrue();
+        var late = new Registrar(Plan, cluster: 0);
+        late.Poll(outdated, reports: true, default);
+        await late.Round;
+        (await PollAsync()).MayWork.ShouldBeFalse();
+        (await ReadPositionAsync()).ShouldBe(before);
+        (await Admin.ReadAsync(Name, default)).ShouldAllBe(stored => !stored.MayBeWorking);
+        await Store.DeleteAsync($"{Folder}running/other");
+
+        var later = await WriteAsync();
+        var arrivals = 0;
+        await PollAsync(afterStep: async () =>
+        {
+            if (await ReadPositionAsync() != $"{target}") return;
+            arrivals++;
+            await Store.PutAsync($"{Folder}offsets/0000", $"{later}");
+        });
+        arrivals.ShouldBe(1);
+    }
+
+    /// <summary>The end of a stop does not accept a gap. Any other order does.</summary>
+    private async Task LoseAsync()
+    {
+        var end = await WriteAsync();
+        await new IdDeleter(_site.Connect().Journal, _id, actor: null).DeleteAsync(long.MaxValue, mayExceed: null, default);
+        var stops = random.OneIn(2);
+        if (stops) await Admin.StopAsync(Name, default);
+        (await HasGapAsync()).ShouldBeTrue();
+        var target = random.Pick(end, null);
+        await Admin.OrderAsync(Name, target, default);
+        (await HasGapAsync()).ShouldBe(stops && target is null);
+
+        async Task<bool> HasGapAsync() => (await PollAsync()).Problem!.Text.Contains("MaxKeptBytes", StringComparison.Ordinal);
+    }
+
+    /// <summary>A stop also reaches a cluster that is added meanwhile. Only a later report confirms it.</summary>
+    private async Task StopAsync()
+    {
+        await PollAsync();
+        await new ProjectionAdmin(_site.Connect(_site.Overtake(GrowAsync, within: 16)).Journal).StopAsync(Name, default);
+        if (random.OneIn(2)) await Admin.StopAsync(Name, default);
+        (await Admin.ReadAsync(Name, default))
+            .ShouldAllBe(stored => stored.Halt == Halt.ByOperator && !stored.IsIdle && !stored.MayBeWorking);
+        (await PollAsync()).MayWork.ShouldBeFalse();
+        await Admin.StopAsync(Name, default);
+        (await Admin.ReadAsync(Name, default)).ShouldAllBe(stored => stored.IsIdle);
+    }
+
+    /// <summary>An import stops the projection exactly if it stores events that the view can have already.</summary>
+    private async Task ImportAsync()
+    {
+        await WriteAsync();
+        var (file, _) = await _site.Connect().ExportAsync(_id);
+        var erases = random.OneIn(2);
+        if (erases) await _site.Connect().EraseAsync(_id, default);
+        else file = [new ExportedEvent(new(0, $"new-{random.Next()}", ListActor.ToEvent(1, 0, "writer")))];
+        (await _site.Connect().ImportAsync(file)).StoppedProjections.Count.ShouldBe(erases ? 1 : 0);
+        (await PollAsync()).MayWork.ShouldBe(!erases);
+        (await _site.Connect().ImportAsync(file)).StoppedProjections.ShouldBeEmpty();
+    }
+
+    /// <summary>An order from a backup may have been carried out long ago.</summary>
+    private async Task RestoreOrderAsync()
+    {
+        var before = await ReadPositionAsync();
+        await Admin.OrderAsync(Name, await WriteAsync(), default);
+        await _site.RestoreAndAcceptAsync("first", _site["first"].SaveBackup());
+        (await PollAsync()).Problem!.NeedsDecision.ShouldBeTrue();
+        await Admin.OrderAsync(Name, null, default);
+        (await PollAsync()).MayWork.ShouldBeTrue();
+        (await ReadPositionAsync()).ShouldBe(before);
+    }
+
+    /// <summary>A new process trusts another one's claim only after that one has written it again, because it may be dead.</summary>
+    private async Task JoinAsync()
+    {
+        var other = new ProcessClaim("other", [new(0, SliceRange.Count - random.Next(1, 3))], random.Pick("", "", "It fails."));
+        foreach (var claim in new[] { other, new("own", [], "") })
+        {
+            await Store.PutAsync($"{Folder}processes/{claim.Id}", "1");
+            await (await OpenAsync()).TryClaimAsync(claim, lease: 0, default);
+        }
+
+        (await PollAsync()).Problem.ShouldNotBeNull();
+        var folder = await OpenAsync();
+        if (!folder.Has(other, lease: 0)) await folder.TryClaimAsync(other, lease: 0, default);
+        ((await PollAsync()).Problem is null).ShouldBe(other.Slices[0] == SliceRange.All && other.Problem.Length == 0);
+        (await OpenAsync()).Has(other, lease: 1).ShouldBeFalse();
+        foreach (var key in new[] { "processes/own", "processes/other", "running/own", "running/other" })
+            await Store.DeleteAsync(Folder + key);
+    }
+}
