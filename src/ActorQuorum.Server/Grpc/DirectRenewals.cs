@@ -135,8 +135,10 @@ internal sealed class DirectRenewals(
     private async Task ContinueAfterAnswerAsync(HttpContext context, GrpcRoute route, long startedAt)
     {
         var response = context.Features.GetRequiredFeature<IHttpResponseFeature>();
-        var sent = response.Headers;
-        var spare = response.Headers = new HeaderDictionary();
+        IHeaderDictionary spare = new HeaderDictionary();
+
+        // Kestrel may not have written its own headers yet, so they must stay in place.
+        context.Features.Set<IHttpResponseFeature>(new StartedResponse(response) { Headers = spare });
         try
         {
             await general.ContinueAsync(context, route, startedAt);
@@ -146,7 +148,14 @@ internal sealed class DirectRenewals(
         }
         finally
         {
-            response.Headers = sent;
+            context.Features.Set(response);
         }
+    }
+
+    private sealed class StartedResponse(IHttpResponseFeature response) : HttpResponseFeature
+    {
+        public override bool HasStarted => true;
+
+        public override void OnCompleted(Func<object, Task> callback, object state) => response.OnCompleted(callback, state);
     }
 }

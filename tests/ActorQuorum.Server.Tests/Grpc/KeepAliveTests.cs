@@ -38,4 +38,21 @@ public sealed class KeepAliveTests
         await Task.WhenAny(stream.ResponseStream.MoveNext()).InTime();
         stream.GetStatus().StatusCode.ShouldBe(end);
     }
+
+    [Fact]
+    public async Task A_second_renewal_may_arrive_at_any_moment_of_the_first()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var lease = await served.Store.Leases.GrantAsync(TimeSpan.FromHours(1));
+        using var channel = GrpcChannel.ForAddress($"http://{served.Address}");
+        await Parallel.ForAsync(0, 1000, new ParallelOptions { MaxDegreeOfParallelism = 4 }, async (number, token) =>
+        {
+            using var stream = channel.CreateCallInvoker().AsyncDuplexStreamingCall(EtcdMethods.LeaseKeepAlive, null, default);
+            await stream.RequestStream.WriteAsync(new() { ID = lease }, token);
+            for (var i = 0; i < number % 100; i++) await Task.Yield();
+            await stream.RequestStream.WriteAsync(new() { ID = lease }, token);
+            (await stream.ResponseStream.MoveNext().InTime()).ShouldBeTrue();
+            (await stream.ResponseStream.MoveNext().InTime()).ShouldBeTrue();
+        });
+    }
 }
