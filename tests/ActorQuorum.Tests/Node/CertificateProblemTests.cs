@@ -16,6 +16,8 @@ public sealed class CertificateProblemTests : IDisposable
     private readonly ManualTime _time = new();
     private readonly ProblemBoard _problems = new(new(new(1), "n1", "", ""), logger: null);
     private PortTls _port = null!;
+    private string[] _allowedNames = [];
+    private string? _peerHost = "127.0.0.1";
     private int _writes;
 
     public CertificateProblemTests()
@@ -78,10 +80,14 @@ public sealed class CertificateProblemTests : IDisposable
     }
 
     [Fact]
-    public async Task A_start_with_only_a_list_of_another_authority_admits_nobody_until_the_right_one_is_back()
+    public async Task A_start_with_only_a_list_of_another_authority_admits_no_client_until_the_right_one_is_back()
     {
         using var member = _authority.IssueForNode("n2", ["127.0.0.1"], s_start, s_start.AddDays(50));
         WriteList(_namesake);
+        Open();
+        _port.Loaded.JudgeMember(member, null).Refusal.ShouldBeNull("the members' port keeps the quorum");
+        _port.Dispose();
+        _peerHost = null;
         Open();
         _port.Loaded.JudgeMember(member, null).Refusal.ShouldNotBeNull().ShouldContain("may be revoked");
 
@@ -111,6 +117,41 @@ public sealed class CertificateProblemTests : IDisposable
         closed.ShouldBe(["open", "in its handshake"]);
     }
 
+    [Theory]
+    [Trait("Kind", "search")]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Through_any_changes_of_the_files_only_the_newest_list_of_its_authority_decides_about_a_member(int seed)
+    {
+        var random = new Random(seed);
+        using var second = DevelopmentAuthority.Create("second", s_start, s_start.AddDays(100));
+        using var member = second.IssueForNode("n2", ["127.0.0.1"], s_start, s_start.AddDays(50));
+        Open();
+        var isRevoked = false;
+        for (var step = 0; step < 15; step++)
+        {
+            var signer = step == 0 ? _authority : new[] { _authority, _namesake, second }[random.Next(3)];
+            var keepsFirst = step > 0 && random.Next(2) == 0;
+            if (signer == second) isRevoked = random.Next(2) == 0;
+            var first = keepsFirst ? _authority.Certificate.ExportCertificatePem() : "";
+            Write("ca", $"{second.Certificate.ExportCertificatePem()}\n{first}");
+            WriteCertificate(second);
+            WriteList(signer, signer == second && isRevoked ? member : null);
+            await CheckAsync();
+
+            (_port.Loaded.JudgeMember(member, null).Refusal is not null).ShouldBe(isRevoked);
+            _problems.All.Any().ShouldBe(signer != second && (isRevoked || signer == _namesake || !keepsFirst));
+        }
+    }
+
+    [Fact]
+    public void A_certificate_without_an_allowed_name_is_a_problem()
+    {
+        _allowedNames = ["member"];
+        Open();
+        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("allowed-common-names");
+    }
+
     [SkippableFact]
     public void Suites_that_do_not_fit_the_key_are_a_problem()
     {
@@ -127,8 +168,8 @@ public sealed class CertificateProblemTests : IDisposable
     {
         var settings = new PortTlsSettings
         {
-            Section = "tls", Handshake = new(null, suites, (_, problem) => new IOException(problem)), PeerHost = "127.0.0.1",
-            Certificate = GetFile("certificate"), Authority = GetFile("ca"), RevocationList = GetFile("list"),
+            Section = "tls", Handshake = new(null, suites, (_, problem) => new IOException(problem)), PeerHost = _peerHost,
+            Certificate = GetFile("certificate"), Authority = GetFile("ca"), RevocationList = GetFile("list"), CommonNames = _allowedNames,
         };
         _port = new(settings, _ => { }, _time);
         _port.Start();

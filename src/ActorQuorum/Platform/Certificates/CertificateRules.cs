@@ -25,11 +25,13 @@ internal sealed class CertificateRules(
     public string? Check(X509Certificate2 certificate, X509Chain? chain)
     {
         if (revoked.Count > 0 && CheckRevocation(ChainLink.ListAll(certificate, chain)) is { } refusal) return refusal;
-        if (NeedsOwnList && !ChainLink.ListAll(certificate, chain).Any(link => revoked.Any(file => file.Covers(link))))
+        if (NeedsOwnList && !revoked.Any(file => file.Covers(ChainLink.ListAll(certificate, chain)[0])))
             return $"its certificate may be revoked: {section}.revocation-list has a list of an unknown authority, and none of its own";
-        var isAllowed = (commonNames.Count == 0 && hostNames.Count == 0) || HasAllowedName(certificate) || HasAllowedHost(certificate);
-        return isAllowed ? null : $"its certificate has no name from {section}.allowed-common-names or allowed-hostnames";
+        return IsAllowed(certificate) ? null : $"its certificate has no name from {section}.allowed-common-names or allowed-hostnames";
     }
+
+    public bool IsAllowed(X509Certificate2 certificate) =>
+        (commonNames.Count == 0 && hostNames.Count == 0) || HasAllowedName(certificate) || HasAllowedHost(certificate);
 
     /// <summary>Returns the refusal if a certificate of the chain is revoked, or null.</summary>
     public string? CheckRevocation(ChainLink[] chain) => Array.Find(chain, link => revoked.Any(file => file.Contains(link))) is { } listed

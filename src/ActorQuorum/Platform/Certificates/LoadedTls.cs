@@ -8,25 +8,28 @@ namespace ActorQuorum.Platform.Certificates;
 internal sealed class LoadedTls
 {
     private readonly PortTlsSettings _settings;
-    private readonly RevokedCertificates? _lists;
 
-    /// <summary>The file from before a foreign list. It stays in force, so that a wrong file readmits nobody.</summary>
-    private readonly RevokedCertificates? _trustedLists;
+    /// <summary>The lists of the file, and earlier ones that it has dropped. So a wrong file readmits nobody.</summary>
+    private readonly RevokedCertificates[] _lists;
 
     public LoadedTls(
         PortTlsSettings settings, SslStreamCertificateContext certificate, X509Certificate2Collection authorities,
         RevokedCertificates? lists, LoadedTls? previous)
     {
         _settings = settings;
-        _lists = lists;
         Certificate = certificate;
         Authorities = authorities;
-        var foreignIssuer = lists?.FindForeignIssuer([.. authorities, .. certificate.IntermediateCertificates]);
-        _trustedLists = foreignIssuer is null ? lists : previous?._trustedLists ?? previous?._lists;
-        var inForce = new[] { lists, _trustedLists }.OfType<RevokedCertificates>().Distinct();
-        Rules = new(settings.Section, [.. inForce], settings.CommonNames, settings.HostNames) { NeedsOwnList = foreignIssuer is not null };
+        X509Certificate2[] signers = [.. authorities, .. certificate.IntermediateCertificates];
+        var foreignIssuer = lists?.FindForeignIssuer(signers);
+        var dropped = lists?.FindDropped(previous?._lists ?? [], signers);
+        _lists = [.. new[] { lists, dropped }.OfType<RevokedCertificates>()];
+
+        // A node that has started with a foreign list cannot know what the right one said. It refuses clients, but not members,
+        // because the forgotten list of a former authority must not end the quorum.
+        var needsOwnList = foreignIssuer is not null && settings.PeerHost is null && (previous is null || previous.Rules.NeedsOwnList);
+        Rules = new(settings.Section, _lists, settings.CommonNames, settings.HostNames) { NeedsOwnList = needsOwnList };
         Ends = [.. ListEnds()];
-        Faults = [.. FindFaults(foreignIssuer)];
+        Faults = [.. FindFaults(foreignIssuer, dropped?.FindTrustedIssuer(signers))];
     }
 
     public SslStreamCertificateContext Certificate { get; }
@@ -67,14 +70,21 @@ internal sealed class LoadedTls
         yield return new(file, inUse.NotAfter, IsAuthority: true);
     }
 
-    private IEnumerable<TlsFault> FindFaults(string? foreignIssuer)
+    private IEnumerable<TlsFault> FindFaults(string? foreignIssuer, string? droppedIssuer)
     {
         var file = _settings.Certificate;
         if (foreignIssuer is not null && _settings is { RevocationList: { } list, Authority: { } authority })
         {
             yield return new(
-                $"{list.Name} has a list of \"{foreignIssuer}\", which no authority in {authority.Name} has signed.",
+                $"{list.Name} has a list of \"{foreignIssuer}\", which no authority in {authority.Name} has signed. "
+                + "A node that starts with it cannot know which certificates are revoked.",
                 $"Replace {list.Path} with the list of a trusted authority. If an intermediate one made it, add that to {authority.Path}.");
+        }
+        else if (droppedIssuer is not null && _settings.RevocationList is { } incomplete)
+        {
+            yield return new(
+                $"{incomplete.Name} has lost the list of \"{droppedIssuer}\". The next start would readmit what that list revokes.",
+                $"Put the lists of all authorities into {incomplete.Path}.");
         }
 
         if (!Handshake.Fits(Certificate.TargetCertificate))
@@ -102,6 +112,7 @@ internal sealed class LoadedTls
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
         if (!chain.Build(own)) return $"is no member's certificate from an authority in {_settings.Authority!.Name}";
         if (Rules.CheckRevocation(ChainLink.ListAll(own, chain)) is not null) return "is revoked";
+        if (!Rules.IsAllowed(own)) return $"has no name from {_settings.Section}.allowed-common-names or allowed-hostnames";
         var canBeDialled = Uri.CheckHostName(host) != UriHostNameType.Unknown && !new HostAndPort(host, 0).HasWildcard;
         return canBeDialled && !own.MatchesHostname(host) ? $"is not valid for {host}" : null;
     }

@@ -42,6 +42,25 @@ internal sealed class RevokedCertificates
         }
     }
 
+    private RevokedCertificates(IEnumerable<RevocationList> lists) => _lists.AddRange(lists);
+
+    /// <summary>Returns the issuer of a list that one of the authorities has made, or null.</summary>
+    public string? FindTrustedIssuer(IReadOnlyList<X509Certificate2> authorities) =>
+        _lists.Find(list => authorities.Any(authority => IsFrom(list, authority)))?.Issuer;
+
+    /// <summary>
+    /// Returns the earlier lists that revoke something, and that these lists do not replace. Only a list of the same authority does that.
+    /// </summary>
+    public RevokedCertificates FindDropped(IEnumerable<RevokedCertificates> earlier, IReadOnlyList<X509Certificate2> authorities)
+    {
+        var revoking = earlier.SelectMany(file => file._lists).Where(old => old.Serials.Count > 0);
+        return new(revoking.Where(old => !_lists.Exists(list => Replaces(list, old))));
+
+        bool Replaces(RevocationList list, RevocationList old) => authorities.FirstOrDefault(known => IsFrom(old, known)) is { } authority
+            ? IsFrom(list, authority)
+            : list.Issuer == old.Issuer;
+    }
+
     /// <summary>Some tools spell the issuer differently in a list. Its signature then shows whose list it is.</summary>
     public bool Contains(ChainLink link) => _lists.Exists(
         list => list.Serials.Contains(link.Serial) && (list.Issuer == link.IssuerName || IsSignedBy(list, link.IssuerBytes)));
