@@ -4,6 +4,7 @@ using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.LocalFiles;
@@ -68,7 +69,7 @@ internal static class JoinRequest
             if (refusesFounder || await IsReplacedAsync(options, stored, tls, cancellationToken).ConfigureAwait(false))
             {
                 throw new IOException($"{options.Name} cannot join: {mismatch} "
-                    + "To join that cluster, move the directory away. Otherwise start the node without --join and cluster.join.");
+                    + "To keep its data, start the node without --join and cluster.join. To join that cluster, move the directory away.");
             }
 
             return prepared with { Warnings = [.. options.Warnings, $"ignores cluster.join: {mismatch}"] };
@@ -139,7 +140,28 @@ internal static class JoinRequest
     {
         var clusters = await ServingCluster.FindAsync(options, options.JoinAddresses, tls, cancellationToken).ConfigureAwait(false);
         if (clusters.Any(cluster => cluster.Id == stored.ClusterId)) return false;
-        return !stored.IsRebuilt && clusters.Any(cluster => cluster.IsRebuilt || cluster.HasMember(stored.Member));
+        return clusters.Any(cluster =>
+            cluster.IsRebuilt ? IsSuccessor(cluster, options, stored) : !stored.IsRebuilt && cluster.HasMember(stored.Member));
+    }
+
+    /// <summary>A successor is newer than this node's data. A node that was split off and removed shares no member with it.</summary>
+    private static bool IsSuccessor(ServingCluster rebuilt, NodeOptions options, IdentityFile stored)
+    {
+        try
+        {
+            using var store = OfflineNodeStore.Open(new LocalFileSystem(), options);
+            var state = store.Read();
+            var members = state.Durable.LatestMembership().Members;
+            var sharesMember = members.IsEmpty || members.Any(member => rebuilt.HasMember(member.Id) || HasAddress(member.Contact));
+            return sharesMember && rebuilt.Term > state.LastTerm;
+        }
+        catch (IOException)
+        {
+            return !stored.IsRebuilt;
+        }
+
+        bool HasAddress(MemberContact contact) =>
+            rebuilt.Answer.Members.Any(other => HostAndPort.Matches(contact.PeerAddress, GetAddress(other.PeerURLs)));
     }
 
     private static MemberInfo ToMemberInfo(Member member) => new(

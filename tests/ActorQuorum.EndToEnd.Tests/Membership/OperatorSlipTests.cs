@@ -74,5 +74,21 @@ public sealed class OperatorSlipTests : IAsyncLifetime
         refused.Errors.ShouldContain("n2 cannot join: its data directory");
     }
 
+    [Fact]
+    public async Task A_node_that_was_split_off_and_removed_does_not_keep_the_others_from_starting()
+    {
+        await N3.KillAsync();
+        await CliProcess.SucceedAsync("solo", "-c", N3.ConfigFile, "--yes");
+        await N1.ReadAsync("key");
+        await CliProcess.SucceedAsync("member", "remove", "n3", "--endpoints", N1.ClientAddress);
+        N3.Start();
+        await N3.WriteAsync("key", "split");
+        await N1.KillAsync();
+
+        await N1.Start("--set", $"cluster.join={N3.ClientAddress}").WaitForOutputAsync("ignores cluster.join");
+
+        (await N1.ReadAsync("key")).ShouldBe("old");
+    }
+
     private static Task<CliProcess> RecoverAsync(RealNode node) => CliProcess.RunAsync("recover", "-c", node.ConfigFile, "--yes");
 }
