@@ -43,7 +43,7 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 
     public long Answers => Volatile.Read(ref _answers);
 
-    /// <summary>Whether its last answer was an error of the server. Such answers are quick, and must not attract all requests.</summary>
+    /// <summary>Whether its last answer was a failure or an overload. Such answers are quick, and must not attract all requests.</summary>
     public bool IsFailing { get; private set; }
 
     public bool WasJustSeen => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _seenAt)) < s_moment;
@@ -69,7 +69,7 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 
     public void OnAnswered(HttpStatusCode status)
     {
-        IsFailing = status >= HttpStatusCode.InternalServerError;
+        IsFailing = status is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests;
         Volatile.Write(ref _seenAt, Scheduler.Time.GetTimestamp());
         Interlocked.Increment(ref _answers);
         _hasFailed = false;

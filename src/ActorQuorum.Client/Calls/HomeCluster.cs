@@ -73,6 +73,18 @@ internal sealed class HomeCluster
 
     public void OnOutage() => Interlocked.CompareExchange(ref _missingSince, Scheduler.Time.GetTimestamp(), 0);
 
+    /// <summary>
+    /// Returns the addresses that the client still needs beside a new list, because its cluster has answered at none of that list. A typing
+    /// error then cuts nobody off, and the holders of a lock do not move to another cluster one by one.
+    /// </summary>
+    public string[] FindNeeded(IEnumerable<string> listed)
+    {
+        if (_current is not { IsBlank: false } home || home.Addresses.Intersect(listed).Any()) return [];
+        var missingSince = Volatile.Read(ref _missingSince);
+        var isMissing = missingSince != 0 && Scheduler.Time.GetElapsedTime(missingSince) >= s_trial;
+        lock (_gate) return isMissing && _strangers.Count > 0 ? [] : [.. home.Addresses];
+    }
+
     /// <summary>Takes the result of <see cref="SeenCluster.Group"/>, and returns the cluster to move to, or null.</summary>
     public SeenCluster? OnSurveyed(List<SeenCluster> seen, string[] addresses)
     {

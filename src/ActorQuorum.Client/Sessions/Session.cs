@@ -35,7 +35,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
         Runner = new(this);
         _survey = new(this, Home);
         _leaders = prefersLeader ? new(this) : null;
-        _endpoints = new(endpoints, source, _survey);
+        _endpoints = new(endpoints, source, _survey, Home);
     }
 
     public IReadOnlyList<Endpoint> Endpoints => _endpoints.All;

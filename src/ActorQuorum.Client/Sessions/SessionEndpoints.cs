@@ -9,7 +9,8 @@ namespace ActorQuorum.Client.Sessions;
 internal sealed record EndpointSource(Func<QuorumClientOptions?> Read, Func<string, Endpoint> Open);
 
 /// <summary>Owns the endpoints of a session, and keeps them equal to its settings.</summary>
-internal sealed class SessionEndpoints(IReadOnlyList<Endpoint> first, EndpointSource? source, ClusterSurvey survey) : IDisposable
+internal sealed class SessionEndpoints(IReadOnlyList<Endpoint> first, EndpointSource? source, ClusterSurvey survey, HomeCluster home)
+    : IDisposable
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
@@ -28,6 +29,7 @@ internal sealed class SessionEndpoints(IReadOnlyList<Endpoint> first, EndpointSo
         if (Interlocked.CompareExchange(ref _readAt, Scheduler.Time.GetTimestamp(), readAt) != readAt) return;
         var addresses = source.Read()?.Endpoints.SelectMany(EndpointAddress.Split).Select(EndpointAddress.Parse).Distinct().ToList();
         if (addresses is null or [] || addresses.Contains(null)) return;
+        addresses.AddRange(home.FindNeeded(addresses.OfType<string>()).Order(StringComparer.Ordinal));
         lock (_gate)
         {
             var old = _all;

@@ -26,6 +26,11 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     private IDisposable? _client;
     private int _users;
     private IReadOnlyDictionary<Bytes, StoreEntry>? _shown;
+    private QuorumStore? _store;
+
+    /// <summary>The cluster that the shown settings came from.</summary>
+    private ClusterStay? _source;
+    private volatile bool _hasLostSource;
 
     /// <summary>Opens the store, and returns the client if this provider owns it. It is null while a host's node has not started.</summary>
     public Func<(QuorumStore Store, IDisposable? Client)>? Connect { get; set; }
@@ -38,6 +43,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     {
         get
         {
+            if (_hasLostSource) return $"The cluster was replaced by one without settings under '{prefix}'. Restore them.";
             if (_names.HasRefusedDocument) return "A JSON document of the settings is invalid, so its new values are not in use.";
             return _copy?.Current.Problem is null ? null : $"The settings under '{prefix}' cannot be read, and can be outdated.";
         }
@@ -57,16 +63,20 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         else if (!_showing.IsHeldByCurrentThread && Scheduler.TryWait(Scheduler.Run(copy.ReadAgainAsync), s_maxReload)) Show(copy);
     }
 
-    /// <summary>The options that are being created begin by listing their section. A text in its place would reset them all.</summary>
+    /// <summary>The options that are being created begin by listing their section. The binder would skip what does not fit.</summary>
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
-        if (BoundSection.Is(parentPath) && _names.IsText(parentPath))
-        {
-            throw new InvalidOperationException(
-                $"The key '{prefix}{parentPath.Replace(':', '/')}' is not a JSON object. Correct it, or delete it.");
-        }
-
+        if (BoundSection.Is(parentPath) && new OptionsShape(Data, _names).FindMisfit(parentPath, BoundSection.Type) is var (name, expected))
+            throw Misfit(name, expected);
         return base.GetChildKeys(earlierKeys, parentPath);
+    }
+
+    /// <summary>The generated binder lists nothing, and asks for each value.</summary>
+    public override bool TryGet(string key, out string? value)
+    {
+        if (base.TryGet(key, out value)) return true;
+        if (BoundSection.IsBinding && new OptionsShape(Data, _names).FindAbove(key) is var (name, expected)) throw Misfit(name, expected);
+        return false;
     }
 
     /// <summary>Forgets its cluster, and reads the settings of another one.</summary>
@@ -89,6 +99,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     {
         if (_copy is not null || Connect is null) return;
         (var store, _client) = Connect();
+        _store = store;
         var copy = _copy = new(store, StoreRange.StartingWith(prefix));
         try
         {
@@ -139,6 +150,9 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
 
     public override string ToString() => $"ActorQuorum '{prefix}'";
 
+    private InvalidOperationException Misfit(string name, string expected) =>
+        new($"The key '{prefix}{name.Replace(':', '/')}' is not {expected}. Correct it, or delete it.");
+
     private async Task FollowAsync(LocalCopy copy)
     {
         var hadProblem = copy.Current.Problem is not null;
@@ -167,6 +181,11 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
 
     private void Show(LocalCopyState state)
     {
+        var hadLostSource = _hasLostSource;
+        _hasLostSource = state.Entries.Count == 0 && _shown is { Count: > 0 } && _source is { HasEnded: true };
+        if (_hasLostSource && !hadLostSource) _log.LogWarning("The settings stay as they are. {Reason}", Problem);
+        if (_hasLostSource) return;
+        if (state.IsCurrent) _source = _store?.Gateway.Stay;
         if (state.Entries == _shown) return;
         _shown = state.Entries;
         HashSet<string> warnings = [];

@@ -28,7 +28,7 @@ internal sealed class SettingNames(JsonSettings json)
         RegexOptions.NonBacktracking);
 
     /// <summary>The values of each document, so that a typing error in its next version does not remove them.</summary>
-    private Dictionary<string, Document> _documents = [];
+    private volatile Dictionary<string, Document> _documents = [];
 
     private volatile HashSet<string> _texts = [];
 
@@ -37,6 +37,8 @@ internal sealed class SettingNames(JsonSettings json)
 
     /// <summary>Whether a key has a plain value. An empty one that was created only as a folder for others does not count.</summary>
     public bool IsText(string name) => _texts.Contains(name);
+
+    public bool IsDocument(string name) => _documents.ContainsKey(name);
 
     /// <summary>A key overrides the values in documents. Of two keys for one setting, the later one counts.</summary>
     /// <param name="entries">The keys, in the store's order.</param>

@@ -2,6 +2,7 @@ using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
+using ActorQuorum.LiveSettings;
 using ActorQuorum.Server.Tests.Hosting;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -101,11 +102,35 @@ public sealed class ClusterMarkTests
         });
         var stay = app.Get<QuorumStore>().Gateway.Stay!;
 
+        await first.StopServingAsync();
         app.Configuration["ConnectionStrings:quorum"] = second.Connection;
 
         await Eventually.ShouldBeAsync(async () => app.Configuration["Where"] == "second", "the settings follow");
         stay.HasEnded.ShouldBeTrue();
         (await app.Get<QuorumStore>().GetAsync("settings/Where").InTime()).ShouldNotBeNull();
+    }
+
+    [Fact]
+    [Trait("Length", "medium")]
+    public async Task The_settings_stay_until_an_empty_successor_has_some()
+    {
+        await using var first = await ServedNode.StartAsync();
+        await using var second = await ServedNode.StartAsync();
+        await first.Store.PutAsync("settings/Where", "first").InTime();
+        await using var app = await Replica.StartAsync(null, builder =>
+        {
+            builder.Configuration.AddInMemoryCollection([new("ConnectionStrings:quorum", first.Connection)]);
+            builder.AddQuorumClient("quorum").AddQuorumConfiguration("settings/");
+        });
+        var provider = ((IConfigurationRoot)app.Configuration).Providers.OfType<QuorumConfigurationProvider>().Single();
+
+        await first.StopServingAsync();
+        app.Configuration["ConnectionStrings:quorum"] = second.Connection;
+
+        await Eventually.ShouldBeAsync(async () => provider.Problem?.Contains("was replaced") == true, "the problem appears");
+        app.Configuration["Where"].ShouldBe("first");
+        await second.Store.PutAsync("settings/Other", "").InTime();
+        await Eventually.ShouldBeAsync(async () => app.Configuration["Where"] is null && provider.Problem is null, "the settings follow");
     }
 
     [Fact]

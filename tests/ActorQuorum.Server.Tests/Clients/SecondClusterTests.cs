@@ -135,6 +135,28 @@ public sealed class SecondClusterTests
         ShouldDeliver(store, watch);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_reloaded_list_does_not_take_a_client_from_its_running_cluster(bool hasOtherCluster)
+    {
+        _endpoints = "n1:2379";
+        var store = Connect();
+        var watch = Watch(store);
+        if (hasOtherCluster) AddStranger(StrangerKind.Empty, "n2");
+        else _cluster.Crash(_cluster["n2"]);
+
+        _endpoints = "n2:2379";
+
+        for (var i = 0; i < 10; i++)
+        {
+            _cluster.RunFor(TimeSpan.FromSeconds(3));
+            Where(store).ShouldBe("first");
+        }
+
+        ShouldDeliver(store, watch);
+    }
+
     [Fact]
     public void A_quiet_watch_survives_a_compaction_and_the_crash_of_each_node()
     {

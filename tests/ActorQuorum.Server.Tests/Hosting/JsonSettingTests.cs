@@ -1,8 +1,10 @@
 using System.Text;
 using System.Text.RegularExpressions;
+using ActorQuorum.Hosting.LiveSettings;
 using ActorQuorum.LiveSettings;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorQuorum.Server.Tests.Hosting;
@@ -59,18 +61,48 @@ public sealed class JsonSettingTests
     }
 
     [Theory]
-    [InlineData("")]
-    [InlineData("Left = 7")]
-    public async Task Kept_options_do_not_begin_with_their_defaults_if_their_key_is_no_document(string text)
+    [InlineData("", false)]
+    [InlineData("", true)]
+    [InlineData("Left = 7", false)]
+    public async Task Kept_options_do_not_begin_with_their_defaults_if_their_key_is_no_document(string text, bool readsEachValue)
     {
         await using var served = await ServedNode.StartAsync();
         await served.Store.PutAsync("settings/Pair", text);
 
         var starting = Replica.StartAsync(served.Connection, builder => builder.AddQuorumConfiguration("settings/")
-            .Services.AddOptions<SettingsTests.Pair>().BindConfiguration("Pair").KeepLastValid());
+            .Services.AddOptions<SettingsTests.Pair>().BindConfiguration("Defaults").KeepLastValid().Configure(pair =>
+            {
+                if (readsEachValue) _ = builder.Configuration["Pair:Left"];
+                else builder.Configuration.Bind("Pair", pair);
+            }));
 
         (await Should.ThrowAsync<InvalidOperationException>(starting)).Message.ShouldContain("'settings/Pair' is not a JSON object");
     }
+
+    [Theory]
+    [InlineData("App", "@app.json", "App")]
+    [InlineData("App", "", "App")]
+    [InlineData("App/Shop", "[{\"Discount\": 30}]", "App:Shop")]
+    [InlineData("App/Shop", "{\"Blocked\": \"eve\"}", "App:Shop:Blocked")]
+    [InlineData("App/Shop", "{\"Discount\": [30]}", "App:Shop:Discount")]
+    [InlineData("App/Shop/Blocked", "[eve,bob]", "App:Shop:Blocked")]
+    [InlineData("App/Shop/Branch", "", "App:Shop:Branch")]
+    [InlineData("App/Shop/Branch/Branch", "{\"Discount\": 1", "App:Shop:Branch:Branch")]
+    [InlineData("App/Shop/Branch", "{}", null)]
+    [InlineData("App/Shop/Blocked", "[]", null)]
+    [InlineData("App/Shop", "{\"Blocked\": [], \"Branch\": null, \"Discount\": 1, \"Other\": [1]}", null)]
+    [InlineData("App/Other", "text", null)]
+    public void A_setting_that_the_binder_would_skip_is_found(string key, string value, string? misfit)
+    {
+        foreach (var json in Enum.GetValues<JsonSettings>())
+        {
+            var names = new SettingNames(json);
+            var settings = names.Read([new StoreEntry(key, value, 1, 1, 1)], prefixBytes: 0, new HashSet<string>());
+            (new OptionsShape(settings, names).FindMisfit("App:Shop", typeof(Shop))?.Name).ShouldBe(misfit);
+        }
+    }
+
+    private sealed record Shop(int Discount, IList<string> Blocked, Shop? Branch);
 
     private static List<KeyValuePair<string, string?>> Read(SettingNames names, Bytes value) =>
         [.. names.Read([new StoreEntry("s", value, 1, 1, 1)], prefixBytes: 0, new HashSet<string>())];
