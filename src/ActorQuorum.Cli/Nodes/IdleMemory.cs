@@ -1,3 +1,4 @@
+using System.Runtime;
 using System.Runtime.InteropServices;
 
 namespace ActorQuorum.Cli.Nodes;
@@ -14,11 +15,19 @@ internal sealed class IdleMemory : IDisposable
     // Larger heaps are not compacted, because the GC pause could be long enough to trigger an election.
     private const long MaxCompactedHeapBytes = 32 << 20;
 
+    // Large arrays, such as the blocks of the cache, take little time to collect.
+    private const int LargeArrayDiscount = 4;
+    private const int LargeObjectHeap = 3;
+
+    // A heap of up to this size may be mostly garbage. A background collection finds out.
+    private const long MaxExaminedHeapBytes = 256 << 20;
+
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);
 
     private readonly Timer _timer;
     private long _allocatedBytes;
     private bool _wasIdle;
+    private bool _isCompacted;
 
     public IdleMemory() => _timer = new(_ => Check(), null, s_period, s_period);
 
@@ -28,15 +37,29 @@ internal sealed class IdleMemory : IDisposable
     {
         var allocatedBytes = GC.GetTotalAllocatedBytes();
         var isIdle = allocatedBytes - _allocatedBytes < MaxIdleAllocationBytes;
-        if (isIdle && GC.GetTotalMemory(forceFullCollection: false) < MaxCompactedHeapBytes)
+        if (isIdle) Shrink();
+        else _isCompacted = false;
+        _allocatedBytes = allocatedBytes;
+        _wasIdle = isIdle;
+    }
+
+    private void Shrink()
+    {
+        var heapBytes = GC.GetTotalMemory(forceFullCollection: false);
+        var large = GC.GetGCMemoryInfo().GenerationInfo[LargeObjectHeap];
+        var largeBytes = large.SizeAfterBytes - large.FragmentationAfterBytes;
+        if (heapBytes - largeBytes + (largeBytes / LargeArrayDiscount) < MaxCompactedHeapBytes)
         {
             // Run a full collection when the node becomes idle. After that, gen 0 collections are enough for heartbeat garbage.
-            if (_wasIdle) GC.Collect(0);
+            if (_isCompacted) GC.Collect(0);
             else GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+            _isCompacted = true;
             TrimNativeHeap();
         }
-
-        (_allocatedBytes, _wasIdle) = (allocatedBytes, isIdle);
+        else if (!_wasIdle && heapBytes < MaxExaminedHeapBytes && GCSettings.LatencyMode != GCLatencyMode.Batch)
+        {
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+        }
     }
 
     /// <summary>
