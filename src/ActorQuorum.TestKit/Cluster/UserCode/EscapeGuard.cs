@@ -30,7 +30,7 @@ internal static class EscapeGuard
             $"starts Akka's real timer {site}. Use Stop and WatchAsync for GracefulStop, and Ask with Identify and a token for ResolveOne.",
         EscapeKind.Timer when site.Passes("Akka.Actor.Futures") =>
             $"gives Ask a timeout {site}, which is a real timer. Pass the token of a new CancellationTokenSource(timeout, time) instead, "
-            + "where time is program.Time or the host's TimeProvider.",
+            + "where time is program.Time or the host's TimeProvider. Leave akka.actor.ask-timeout unset, and use no router that asks.",
         EscapeKind.Timer =>
             $"starts a real timer {site}, which does not fire in virtual time. Pass program.Time or the host's TimeProvider to "
             + "Task.Delay, WaitAsync, PeriodicTimer and new CancellationTokenSource. Give other calls the token of such a source.",
