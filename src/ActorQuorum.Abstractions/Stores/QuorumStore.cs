@@ -284,8 +284,11 @@ public sealed class QuorumStore
         return (RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span), result.Revision);
     }
 
-    private Task<CommandResult> QueryAsync(RangeRequest request, Consistency consistency, CancellationToken cancellationToken) =>
-        _gateway.QueryAsync(Command.Encode(CommandKind.Range, request, Caller), consistency, cancellationToken);
+    private Task<CommandResult> QueryAsync(RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
+    {
+        UnseenWrites.OnRead(request);
+        return _gateway.QueryAsync(Command.Encode(CommandKind.Range, request, Caller), consistency, cancellationToken);
+    }
 
     private async Task<CommandResult> WriteAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
         EnsureSuccess(await ProposeAsync(kind, request, cancellationToken).AnyContext());

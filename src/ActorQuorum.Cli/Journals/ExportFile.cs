@@ -32,6 +32,7 @@ internal static class ExportFile
         if (id is not null && isEmpty)
             throw new CommandFailedException(ExitCode.Failed, $"'{EventOutput.Name(id)}' has no events. Try: aq journal list");
         await stream.FlushAsync();
+        if (id is not null) await ProjectionOutput.WarnOfCopiesAsync(router, id);
         if (id is not null && counts.Snapshots == 0 && record is { NeedsSnapshot: false, Deleted.SequenceNr: > 0 and var deleted })
         {
             ErrorLine.Write(

@@ -2,6 +2,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.Slicing;
 using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
@@ -41,6 +42,16 @@ internal static class ProjectionOutput
             Console.WriteLine($"{row.Name}: {EventOutput.Name(row.Problem!.ReplaceLineEndings(" "))}");
     }
 
+    public static async Task WarnOfCopiesAsync(JournalRouter router, string persistenceId)
+    {
+        foreach (var name in await KeptEvents.ListWaitingAsync(router, persistenceId, default))
+        {
+            ErrorLine.Write(
+                $"The projection '{name}' still needs deleted events of this id. An export lacks them, and an erasure removes them. "
+                + "Before a repair, let it catch up.");
+        }
+    }
+
     private static Row Summarize(ProjectionReport report)
     {
         var all = report.Clusters;
@@ -48,6 +59,8 @@ internal static class ProjectionOutput
         var remedies = new Remedies(first.Name, first.Part.Keys.Prefix);
         var halt = all.Select(stored => remedies.FindHalt(stored, stored.Slot.Tag)).FirstOrDefault(text => text is not null);
         var reported = all.Select(stored => stored.Problem).FirstOrDefault(text => text.Length > 0);
+        if (report.Next is { } failing && reported?.Contains($"offset {failing.Offset}:", StringComparison.Ordinal) == true)
+            reported += $" That offset is event {failing.Event.SequenceNr} of '{failing.PersistenceId}'.";
 
         // The programs can know of a restore too.
         var problem = first is { Halt: Halt.ByOperator, IsIdle: true } ? reported ?? halt : halt ?? reported;

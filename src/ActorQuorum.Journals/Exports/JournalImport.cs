@@ -48,6 +48,9 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     /// <summary>The projections that wait for a decision, because they may have had some of the events.</summary>
     public List<string> StoppedProjections { get; private set; } = [];
 
+    /// <summary>The projections that can lack deleted events of the imported ids.</summary>
+    public List<string> IncompleteProjections { get; private set; } = [];
+
     /// <summary>The ids with snapshots whose events were edited in the file.</summary>
     public IEnumerable<string> EditedIds => _ids.Where(id => id.Value.IsEdited && id.Value.Snapshots.Count > 0).Select(id => id.Key);
 
@@ -70,6 +73,9 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             && await Registration.ListNamesAsync(growing.Place.Part, cancellationToken).AnyContext() is [_, ..])
             StoppedProjections = await new ProjectionAdmin(router).StopForImportAsync(check.NewTags, cancellationToken).AnyContext();
         var fresh = _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).ToList();
+        if (fresh.Find(id => id.Value.DeletedTo > 0 || id.Value.First?.Event.SequenceNr > 1).Value is { } shortened
+            && await Registration.ListNamesAsync(shortened.Place.Part, cancellationToken).AnyContext() is [_, ..])
+            IncompleteProjections = await new ProjectionAdmin(router).MarkGapsAsync(cancellationToken).AnyContext();
         foreach (var place in fresh.Select(id => id.Value.Place).DistinctBy(place => (place.Part, place.View.GetChain(place.Id).Count > 1)))
             await new RecordMover(router).SettleSliceAsync(place.Id, cancellationToken).AnyContext();
         foreach (var ids in fresh.Chunk(IdsAtOnce))

@@ -42,7 +42,7 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
     /// <summary>The order's position. Without one, the projection continues.</summary>
     public JournalPosition? Target { get; init; }
 
-    /// <summary>The <see cref="SlotAccount.Losses"/> at the last order.</summary>
+    /// <summary>The <see cref="SlotAccount.Losses"/> at the last order, or -1 for a gap that an import has found.</summary>
     public long AcceptedLosses { get; init; }
 
     /// <summary>The Raft cluster in which the view has begun, or zero, and the <see cref="SlotAccount.Erasures"/> at that time.</summary>
@@ -50,6 +50,12 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
 
     /// <summary>The offsets of the events that the handler does not get.</summary>
     public IReadOnlyList<long> Skipped { get; init; } = [];
+
+    /// <summary>The Raft cluster that stores the offsets. Zero until a program reports, and after a removal.</summary>
+    public long OffsetsIn { get; init; }
+
+    /// <summary>Rises before and after an erasure deletes copies that the projection needs. A new position resets it.</summary>
+    public long CopyErasures { get; init; }
 
     public SlotAccount Account { get; private init; }
 
@@ -119,7 +125,7 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
             Registration Copy(Registration stored) => stored.Exists ? stored : stored with
             {
                 Slot = source.Slot with { Passed = ProjectionSlot.At(0) }, Halt = source.Halt, Order = source.Order,
-                Begun = (stored.RaftId, 0),
+                Begun = (stored.RaftId, 0), OffsetsIn = source.OffsetsIn,
             };
         }
     }
@@ -150,6 +156,7 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         };
         var skipped = new long[reader.Count()];
         for (var i = 0; i < skipped.Length; i++) skipped[i] = reader.Number();
+        if (!reader.IsAtEnd) registration = registration with { OffsetsIn = reader.Number(), CopyErasures = reader.Number() };
         return registration with { Skipped = skipped };
     }
 
@@ -159,6 +166,6 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         writer.Number(Order).Number(OrderedIn).Text(Target?.ToString() ?? "");
         writer.Number(AcceptedLosses).Number(Begun.RaftId).Number(Begun.Erasures).Number(Skipped.Count);
         foreach (var offset in Skipped) writer.Number(offset);
-        return writer.Written.ToArray();
+        return writer.Number(OffsetsIn).Number(CopyErasures).Written.ToArray();
     }
 }

@@ -5,7 +5,7 @@ namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
 /// Gives a worker's events to the handler, and commits them. It halves the size of its batches after each one that fails. That finds the
-/// event behind an error, and lets a handler go on that writes a key twice, or too much for one transaction.
+/// event behind an error, and lets a handler go on that uses a key after writing it, or writes too much for one transaction.
 /// </summary>
 internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
 {
@@ -26,7 +26,9 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
         var pauses = Backoff.Quick();
         for (var attempt = 1; attempt <= 2 || Scheduler.Time.GetElapsedTime(startedAt) < s_maxConflicts; attempt++)
         {
-            var writes = await HandleAsync(events, abort).AnyContext();
+            var writes = new StoreTransaction();
+            var missesWrite = await UnseenWrites.FindAsync(writes, () => HandleAsync(events, writes, abort)).AnyContext();
+            if (missesWrite && events.Count > 1) return Shrink(events);
 
             try
             {
@@ -44,13 +46,11 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
         throw new QuorumException(QuorumError.Refused, "a condition of the handler's transaction stays false");
     }
 
-    private async Task<StoreTransaction> HandleAsync(List<FoundEvent> events, CancellationToken abort)
+    private async Task HandleAsync(List<FoundEvent> events, StoreTransaction writes, CancellationToken abort)
     {
         try
         {
-            var writes = new StoreTransaction();
             if (events.Count > 0) await plan.HandleAsync(slices, events, writes, abort).AnyContext();
-            return writes;
         }
         catch
         {

@@ -19,11 +19,39 @@ internal sealed class KeptEvents(JournalPart part, string name)
     public static async Task EraseAsync(JournalPart part, KeyName id, long revision, CancellationToken cancellationToken)
     {
         foreach (var name in await Registration.ListNamesAsync(part, cancellationToken).AnyContext())
-            await new KeptEvents(part, name).ReleaseAsync(long.MaxValue, IsErased, modifiedAt: 0, cancellationToken).AnyContext();
+        {
+            var kept = new KeptEvents(part, name);
+            var isNeeded = await kept.HasUnhandledAsync(id, cancellationToken).AnyContext();
+
+            // The first count survives an interruption. The second one reaches a worker that has read the copies in between.
+            if (isNeeded) await Registration.ChangeAsync(part, name, Count, cancellationToken).AnyContext();
+            await kept.ReleaseAsync(long.MaxValue, IsErased, modifiedAt: 0, cancellationToken).AnyContext();
+            if (isNeeded) await Registration.ChangeAsync(part, name, Count, cancellationToken).AnyContext();
+        }
+
+        static Registration Count(Registration stored) => stored with { CopyErasures = stored.CopyErasures + 1 };
 
         // Later copies stay, because the id can begin again.
         bool IsErased(IndexEntry entry) => entry.Revision <= revision && entry.Id.Span.SequenceEqual(id.Span);
     }
+
+    /// <summary>Returns the projections that still need deleted events of an id.</summary>
+    public static Task<List<string>> ListWaitingAsync(JournalRouter router, string persistenceId, CancellationToken cancellationToken) =>
+        router.RunAsync(
+            async view =>
+            {
+                var id = KeyName.Of(persistenceId);
+                List<string> names = [];
+                foreach (var part in view.GetChain(id))
+                {
+                    foreach (var name in await Registration.ListNamesAsync(part, cancellationToken).AnyContext())
+                        if (!names.Contains(name) && await new KeptEvents(part, name).HasUnhandledAsync(id, cancellationToken).AnyContext())
+                            names.Add(name);
+                }
+
+                return names;
+            },
+            cancellationToken);
 
     /// <summary>Deletes the copies that a projection has passed.</summary>
     public static Task ReleaseAsync(Registration stored, CancellationToken cancellationToken) => stored.Account.KeptBytes == 0
@@ -55,6 +83,25 @@ internal sealed class KeptEvents(JournalPart part, string name)
 
     /// <summary>The key without an id comes before all others of its offset. The highest offset wraps to a still higher key.</summary>
     private KeyInterval GetRange(long after, long last) => new(_keys.GetKept(after + 1).Memory, _keys.GetKept(unchecked(last + 1)).Memory);
+
+    private async Task<bool> HasUnhandledAsync(KeyName id, CancellationToken cancellationToken)
+    {
+        var last = 0L;
+        var request = StoreReader.Request(GetRange(after: -1, long.MaxValue), SlotRelease.MaxRecords);
+        request.KeysOnly = true;
+        await foreach (var page in new StoreReader(part.Other).ReadPagesAsync(request, cancellationToken).AnyContext())
+            foreach (var entry in page.Select(stored => _keys.ReadKept(stored.Key)).Where(entry => entry.Id.Span.SequenceEqual(id.Span)))
+                last = entry.LastOffset;
+        try
+        {
+            return last > 0 && (await Registration.ReadAsync(part, name, cancellationToken).AnyContext()).Slot.Needs(id, last);
+        }
+        catch (InvalidDataException)
+        {
+            // A damaged registration must not stop an erasure. Its projection reports it.
+            return false;
+        }
+    }
 
     private async Task ReleaseAsync(long last, Func<IndexEntry, bool> selects, long modifiedAt, CancellationToken cancellationToken)
     {

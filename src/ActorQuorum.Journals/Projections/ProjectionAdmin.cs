@@ -68,7 +68,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             // An order that waits must not get lost, because its operator may have emptied the view.
             if (target is null) return next with { Order = order, Target = stored.OrderedIn == stored.RaftId ? stored.Target : null };
             var slot = next.Slot with { Passed = ProjectionSlot.At(target.GetOffset(cluster)) };
-            next = next with { Order = order, Target = target, Slot = slot };
+            next = next with { Order = order, Target = target, Slot = slot, CopyErasures = 0 };
             return target == JournalPosition.Start ? next with { Begun = (stored.RaftId, stored.Account.Erasures), Skipped = [] } : next;
         }
     }
@@ -118,8 +118,10 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         await ChangeAsync(name, Remove, cancellationToken).AnyContext();
         foreach (var part in router.Current!.Parts) await new KeptEvents(part, name).ReleaseAllAsync(cancellationToken).AnyContext();
 
-        static Registration Remove(Registration stored, int cluster) =>
-            stored with { Halt = Halt.Removed, OrderedIn = 0, Begun = default, Slot = stored.Slot with { MaxKeptBytes = 0 } };
+        static Registration Remove(Registration stored, int cluster) => stored with
+        {
+            Halt = Halt.Removed, OrderedIn = 0, OffsetsIn = 0, Begun = default, Slot = stored.Slot with { MaxKeptBytes = 0 },
+        };
     }
 
     /// <summary>Stops the projections that can have had some of an import's events before. Returns their names.</summary>
@@ -137,6 +139,21 @@ internal sealed class ProjectionAdmin(JournalRouter router)
 
         bool IsAffected(Registration stored) => stored is { Exists: true, MayHaveForgotten: true, Halt: not Halt.Removed }
             && (stored.Slot.Tag is not { } tag || tags.Contains(tag));
+    }
+
+    /// <summary>An imported id lacks its deleted events. That is a gap for each projection whose copies an erasure has taken.</summary>
+    public async Task<List<string>> MarkGapsAsync(CancellationToken cancellationToken)
+    {
+        List<string> marked = [];
+        foreach (var name in await ListNamesAsync(cancellationToken).AnyContext())
+        {
+            var clusters = await ReadAsync(name, cancellationToken).AnyContext();
+            if (!clusters.Any(stored => stored is { CopyErasures: > 0, Halt: not Halt.Removed })) continue;
+            await ChangeAsync(name, (stored, _) => stored with { AcceptedLosses = -1 }, cancellationToken).AnyContext();
+            marked.Add(name);
+        }
+
+        return marked;
     }
 
     /// <summary>An operator's stop does not hide a weightier reason.</summary>

@@ -15,7 +15,16 @@ internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string P
 /// <param name="KeyPrefix">The journal.</param>
 /// <param name="RaftId">The cluster that has stored them, so that a restore shows. Zero until an operator gives the first position.</param>
 /// <param name="Order">The last <see cref="Registration.Order"/> that was carried out.</param>
-internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order);
+internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
+{
+    /// <summary>Stands for a cluster before a restore, whose id the journal has forgotten.</summary>
+    public const long UnknownRaftId = -1;
+
+    /// <summary>The id before the last restore, or zero. The registrations learn the new one later.</summary>
+    public long FormerRaftId { get; init; }
+
+    public OffsetSource MoveTo(long raftId) => raftId == RaftId ? this : this with { RaftId = raftId, FormerRaftId = RaftId };
+}
 
 /// <summary>The keys of a projection in the store of its offsets, at one revision (docs/internals/formats.md, "A projection").</summary>
 internal sealed class ProjectionFolder
@@ -36,8 +45,8 @@ internal sealed class ProjectionFolder
         _revision = revision;
         Path = path;
         Claims = [.. GetEntries(ClaimPrefix).Select(ReadClaim)];
-        if (GetEntries(SourceKey).FirstOrDefault()?.Value.ToString().Split(' ') is [var keyPrefix, var raftId, var order])
-            Source = new(keyPrefix, ReadNumber(raftId), ReadNumber(order));
+        if (GetEntries(SourceKey).FirstOrDefault()?.Value.ToString().Split(' ') is [var keyPrefix, var raftId, var order, .. var rest])
+            Source = new(keyPrefix, ReadNumber(raftId), ReadNumber(order)) { FormerRaftId = rest is [var id] ? ReadNumber(id) : 0 };
     }
 
     public string Path { get; }
@@ -64,6 +73,9 @@ internal sealed class ProjectionFolder
 
     public bool IsIdle => HasOnlyClaims && Claims.TrueForAll(claim => claim.Slices.Count == 0);
 
+    public bool HasHandledEvents => GetEntries(OffsetPrefix).SelectMany(entry => entry.Value.ToString().Split(' '))
+        .Any(text => JournalPosition.Parse(text)?.Offsets.Any(offset => offset != 0) == true);
+
     private string ClaimPrefix => $"{Path}running/";
 
     private string SourceKey => $"{Path}source";
@@ -89,13 +101,17 @@ internal sealed class ProjectionFolder
 
     public Task<ProjectionFolder> ReadAgainAsync(CancellationToken stop) => ReadAsync(_store, Path, stop);
 
+    /// <summary>Whether a registration is free, or names this store or the one that it was restored from.</summary>
+    public bool Owns(Registration stored) =>
+        stored.OffsetsIn is var id && (id == 0 || id == RaftId || id == Source?.RaftId || id == Source?.FormerRaftId);
+
     /// <exception cref="InvalidDataException">The offsets are damaged.</exception>
     public List<JournalPosition> ReadPositions() => WorkerOffsets.Read(OffsetPrefix, GetEntries(OffsetPrefix));
 
     /// <summary>Stores the source, and a position if there is one. Returns false if this folder is outdated.</summary>
     public Task<bool> TrySetAsync(OffsetSource source, JournalPosition? position, CancellationToken stop)
     {
-        var text = FormattableString.Invariant($"{source.KeyPrefix} {source.RaftId} {source.Order}");
+        var text = FormattableString.Invariant($"{source.KeyPrefix} {source.RaftId} {source.Order} {source.FormerRaftId}");
         var writes = new StoreTransaction().Put(SourceKey, text);
         if (position is not null) WorkerOffsets.Replace(writes, OffsetPrefix, position);
         return TryCommitAsync(writes, stop);
@@ -136,13 +152,16 @@ internal sealed class ProjectionFolder
         return false;
     }
 
-    /// <summary>A backup can be older than the folder. Until its next write, a journal in the same cluster shows that restore.</summary>
+    /// <summary>A backup can be older than the folder. The eras of a journal in the same cluster show that restore.</summary>
     private async Task<long> FindOriginAsync(ProjectionPlan plan, CancellationToken stop)
     {
         foreach (var part in (await plan.Journal.RequireAllAsync(stop).AnyContext()).Parts)
         {
-            if ((await Registration.ReadAsync(part, plan.Name, stop).AnyContext()).RaftId != RaftId) continue;
+            var stored = await Registration.ReadAsync(part, plan.Name, stop).AnyContext();
+            if (stored.RaftId != RaftId) continue;
             var (issued, _) = await new JournalQueries(part.Unqueued, part.Keys, isLive: false).ReadOffsetsAsync(stop).AnyContext();
+            var isNew = !stored.Exists && !GetEntries(OffsetPrefix).Any();
+            if (isNew && issued.Eras.Count(era => era.Mark != 0) > 1) return OffsetSource.UnknownRaftId;
             if (issued.ClusterId != 0) return issued.ClusterId;
         }
 

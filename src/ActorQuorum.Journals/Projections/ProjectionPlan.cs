@@ -45,5 +45,8 @@ internal sealed record ProjectionProblem(string Text, Exception? Cause = null)
     /// <summary>Whether only an operator can end it.</summary>
     public bool NeedsDecision { get; init; }
 
+    /// <summary>The text for the store. It has no persistence id and no payload, because an erasure would not remove them.</summary>
+    public string StoredText { get; init; } = Text;
+
     public static ProjectionProblem From(string subject, Exception cause) => new($"{subject}: {cause.Message.TrimEnd('.')}.", cause);
 }

@@ -70,7 +70,7 @@ internal sealed class ProjectionProcess
             await _changed.WaitAsync(ended.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var problem = Status.OwnProblem?.Text is { } text and not ProjectionStatus.Starting ? text : "";
+        var problem = Status.OwnProblem?.StoredText is { } text and not ProjectionStatus.Starting ? text : "";
         await _crew.StopAsync().AnyContext();
         await following.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         if (!lost.IsCancellationRequested) await LeaveAsync(folder, lease, problem).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
@@ -90,7 +90,7 @@ internal sealed class ProjectionProcess
 
         // The source is missing if somebody has deleted all keys, to begin again, or if a restored backup is older than it.
         var source = folder.Source ?? new(_plan.Journal.Keys.Prefix, Status.Source?.RaftId ?? folder.RaftId, Order: 0);
-        if (_plan.ContinuesAfterRestore && source.RaftId != 0) source = source with { RaftId = folder.RaftId };
+        if (_plan.ContinuesAfterRestore && source.RaftId != 0) source = source.MoveTo(folder.RaftId);
         if (source != folder.Source)
         {
             await folder.TrySetAsync(source, position: null, stop).AnyContext();
@@ -106,10 +106,11 @@ internal sealed class ProjectionProcess
         _crew.Keep(wanted);
         List<SliceRange> taken = [.. _crew.Slices, .. folder.Claims.Where(claim => claim.Id != _id).SelectMany(claim => claim.Slices)];
         var free = wanted.FindAll(own => !taken.Exists(other => other.First <= own.Last && own.First <= other.Last));
-        var problem = Status.OwnProblem?.Text ?? (free.Count > 0 ? ProjectionStatus.Starting : "");
+        var problem = Status.OwnProblem?.StoredText ?? (free.Count > 0 ? ProjectionStatus.Starting : "");
         var claim = new ProcessClaim(_id, [.. _crew.Slices, .. free], problem);
         if (free.Count == 0 && folder.Has(claim, lease)) return;
-        if (await folder.TryClaimAsync(claim, lease, stop).AnyContext()) free.ForEach(own => _crew.Start(folder.OffsetPrefix, own, lost));
+        if (await folder.TryClaimAsync(claim, lease, stop).AnyContext())
+            free.ForEach(own => _crew.Start(folder.OffsetPrefix, own, Status.MustRestart, lost));
     }
 
     private async Task BeginAsync()

@@ -39,7 +39,8 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
             : new ProjectionProblem(IsLate ? "A worker is further behind than MaxLag." : "A worker is catching up."))
         ?? (crew.Workers.All(worker => worker.KnowsLag) ? null : new ProjectionProblem(Starting));
 
-    public ProjectionProblem? Problem => Join(Halt, Gap, Waiting, Halt is null ? OwnProblem : null, Failure) ?? Unknown ?? OfOthers;
+    public ProjectionProblem? Problem =>
+        Join(Halt, OtherStore, Gap, Waiting, Halt is null ? OwnProblem : null, Failure) ?? Unknown ?? OfOthers;
 
     private IEnumerable<Registration> Registrations => Registrars.Select(registrar => registrar.Latest).OfType<Registration>();
 
@@ -53,10 +54,22 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         {
             var text = Registrations.Select(stored => plan.Remedies.FindHalt(stored, plan.Tag)).FirstOrDefault(halt => halt is not null);
             if (!HasOrder && _reading?.Folder is { Source: { } source } folder && source.RaftId != folder.RaftId)
-                text = source.RaftId == 0 ? plan.Remedies.SharedName : plan.Remedies.Restored;
+            {
+                text = source.RaftId switch
+                {
+                    0 => plan.Remedies.SharedName,
+                    OffsetSource.UnknownRaftId => plan.Remedies.RestoredEarlier,
+                    _ => plan.Remedies.Restored,
+                };
+            }
+
+            if (Registrations.Any(IsExcluded)) text = "It has no position in its store, and waits.";
             return text is null ? null : new(text) { NeedsDecision = true };
         }
     }
+
+    private ProjectionProblem? OtherStore =>
+        _reading?.Folder is { } folder && !Registrations.All(folder.Owns) ? new(plan.Remedies.OtherStore) : null;
 
     private ProjectionProblem? Gap => Registrations.Any(stored => stored.HasGap) ? new(plan.Remedies.Gap) { NeedsDecision = true } : null;
 
@@ -82,6 +95,10 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         ? new("Another process is starting, or has version 0.11 and so misses the events that actors delete.")
         : null;
 
+    /// <summary>Whether a worker must drop the events that it has read under this registration.</summary>
+    public bool MustRestart(Registration read) => IsExcluded(read) || Registrations.Any(latest =>
+        latest.RaftId == read.RaftId && latest.ModifiedAt > read.ModifiedAt && latest.CopyErasures != read.CopyErasures);
+
     public void OnRead(ProjectionFolder folder, int clusters)
     {
         while (Registrars.Count < clusters) Registrars = [.. Registrars, new(plan, Registrars.Count)];
@@ -106,10 +123,13 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     private static ProjectionProblem? Join(params ProjectionProblem?[] problems) => problems.Aggregate((first, next) =>
         first is null || next is null ? first ?? next : first with { Text = $"{first.Text} {next.Text}" });
 
+    /// <summary>A second store under one name cannot begin. One that has begun goes on, because version 0.11 has allowed that.</summary>
+    private bool IsExcluded(Registration stored) => _reading?.Folder is { } folder && !folder.Owns(stored) && !folder.HasHandledEvents;
+
     /// <summary>The workers log their own errors.</summary>
     private void LogChange()
     {
-        var problem = Join(Halt, Gap, Failure);
+        var problem = Join(Halt, OtherStore, Gap, Failure);
         if (problem is not null && problem.Text != _logged) plan.Failed?.Invoke(problem);
         _logged = problem?.Text;
     }

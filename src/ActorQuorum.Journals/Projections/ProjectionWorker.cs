@@ -17,6 +17,9 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     /// <summary>The offsets that an operator has skipped, by the name of their cluster.</summary>
     private readonly ConcurrentDictionary<string, IReadOnlyList<long>> _skipped = [];
 
+    /// <summary>The registration that the current query has read first, by the name of its cluster.</summary>
+    private readonly ConcurrentDictionary<string, Registration> _registrations = [];
+
     /// <summary>In UTC ticks: the time of the oldest unhandled event, or of a start or failure. Zero if caught up.</summary>
     private long _behindSince = Scheduler.UtcNow.Ticks;
 
@@ -25,6 +28,9 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
 
     /// <summary>The events that the handler has, for an error.</summary>
     private List<FoundEvent> _batch = [];
+
+    /// <inheritdoc cref="ProjectionStatus.MustRestart"/>
+    public Func<Registration, bool> MustRestart { get; init; } = _ => false;
 
     /// <summary>Why the worker has not made progress since it last failed, or null.</summary>
     public ProjectionProblem? Problem { get; private set; }
@@ -48,6 +54,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             try
             {
                 _batch = [];
+                _registrations.Clear();
                 await WorkAsync(stop, abort).AnyContext();
             }
 #pragma warning disable CA1031 // The handler can throw anything.
@@ -74,7 +81,11 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             [var only] => $"It fails for {Describe(only)}",
             _ => $"It fails for {_batch.Count} events from {Describe(_batch[0])}",
         };
-        Problem = ProjectionProblem.From(subject, error);
+        var problem = ProjectionProblem.From(subject, error);
+        var place = _batch is [var first, ..] ? FormattableString.Invariant($"It fails from the offset {first.Offset}") : subject;
+        Problem = _batch.Count == 0 && error is QuorumException
+            ? problem
+            : problem with { StoredText = $"{place}: {error.GetType().Name}. See the program's log." };
         plan.Failed?.Invoke(Problem);
     }
 
@@ -128,6 +139,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         for (var done = 0; done < events.Count;)
         {
             stop.ThrowIfCancellationRequested();
+            if (_registrations.Values.Any(MustRestart)) throw new WorkerReplacedException();
             var next = events.GetRange(done, Math.Min(_batches.Size, events.Count - done));
             Volatile.Write(ref _behindSince, Math.Clamp(next[0].Event.Timestamp, 1, Scheduler.UtcNow.Ticks));
             KnowsLag = true;
@@ -151,6 +163,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         var reader = new StoreReader(part.Other, waitsForQuorum: true);
         var stored = await Registration.ReadAsync(part, reader, plan.Name, stop).AnyContext();
         if (stored.HasOrder || plan.Remedies.FindHalt(stored, plan.Tag) is not null) throw new WorkerReplacedException();
+        _registrations.TryAdd(part.Name, stored);
         _skipped[part.Name] = stored.Skipped;
         if (stored.Account.KeptBytes == 0) return [];
         return await new KeptEvents(part, plan.Name).ReadAsync(reader, slices, after, last, stop).AnyContext();

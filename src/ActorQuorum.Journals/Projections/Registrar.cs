@@ -67,10 +67,12 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
     /// <summary>The folder must be newer than the registration. Otherwise a position from before an order could free events.</summary>
     private async Task ReportAsync(Registration stored, ProjectionFolder folder, CancellationToken stop)
     {
+        if (!folder.Owns(stored)) return;
         var passed = folder.ReadPositions().ConvertAll(position => new PassedSlices(position.Slices.Last, position.GetOffset(cluster)));
         var next = stored with { IsIdle = folder.IsIdle, Problem = folder.Claims.Find(claim => claim.Problem.Length > 0)?.Problem ?? "" };
         if (stored.Halt != Halt.Removed)
             next = next with { Slot = new(stored.Slot.MaxKeptBytes > 0 ? stored.Slot.Tag : plan.Tag, plan.MaxKeptBytes, passed) };
+        if (stored.Halt != Halt.Removed && folder.Source?.RaftId == folder.RaftId) next = next with { OffsetsIn = folder.RaftId };
         if (!stored.Exists && passed.TrueForAll(slices => slices.Offset == 0)) next = next with { Begun = (stored.RaftId, 0) };
         await stored.TryReplaceAsync(next, stop).AnyContext();
         if (!stored.Exists || stored.Account.KeptBytes > 0)
@@ -83,7 +85,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         var parts = plan.Journal.Current!.Parts;
         var all = await Task.WhenAll(parts.Select(part => Registration.ReadAsync(part, plan.Name, stop))).AnyContext();
         var own = all[cluster];
-        if (own.OrderedIn != own.RaftId || all.Any(other => other.Order != own.Order)) return;
+        if (own.OrderedIn != own.RaftId || all.Any(other => other.Order != own.Order || !folder.Owns(other))) return;
         if (folder.Source?.Order != own.Order)
         {
             if (!folder.IsIdle || all.Take(cluster).Any(other => other.HasOrder)) return;
@@ -94,11 +96,12 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
                     await new LostOffsets(plan.Journal).RewindAsync(offsets, next, stop).AnyContext();
             }
 
-            if (!await folder.TrySetAsync(new(plan.Journal.Keys.Prefix, folder.RaftId, own.Order), own.Target, stop).AnyContext()) return;
+            var source = folder.Source?.MoveTo(folder.RaftId) ?? new(plan.Journal.Keys.Prefix, folder.RaftId, Order: 0);
+            if (!await folder.TrySetAsync(source with { Order = own.Order }, own.Target, stop).AnyContext()) return;
         }
 
         var slot = own.Slot with { Tag = plan.Tag, MaxKeptBytes = plan.MaxKeptBytes };
-        await own.TryReplaceAsync(own with { OrderedIn = 0, Slot = slot }, stop).AnyContext();
+        await own.TryReplaceAsync(own with { OrderedIn = 0, OffsetsIn = folder.RaftId, Slot = slot }, stop).AnyContext();
         await ReadAsync(stop).AnyContext();
     }
 }

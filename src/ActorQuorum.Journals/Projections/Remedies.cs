@@ -19,7 +19,16 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         + $"Empty it and run `{Command} --rebuild`, or choose a position with --from.";
 
     public string Gap =>
-        $"It lacks deleted events, because they exceeded its MaxKeptBytes. Repair the view, and run `{Command} --continue`.";
+        "It lacks deleted events, because they exceeded its MaxKeptBytes, or their id was erased and imported. "
+        + $"Repair the view, and run `{Command} --continue`.";
+
+    public string OtherStore =>
+        "Its name is registered with offsets in another store, so no deleted events are kept for this view. Use that Store, or another "
+        + $"name. If that store is no longer used, run `{Command} --remove`, and then use --rebuild or --from.";
+
+    public string RestoredEarlier =>
+        "Its journal was restored, and does not know it. If it has run before, its view can have events that are lost. "
+        + $"For a new or emptied view, run `{Command} --rebuild`.";
 
     private string Decide => $"Empty the view and run `{Command} --rebuild`, or keep the view with --continue.";
 
@@ -28,15 +37,20 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
     public static string DescribeQuery(string? tag) => tag is null ? "all events" : $"the tag '{tag}'";
 
     /// <summary>Returns null if a projection with this query may work, once it has carried out its order.</summary>
-    public string? FindHalt(Registration stored, string? tag) => stored switch
+    public string? FindHalt(Registration stored, string? tag)
+    {
+        if (stored.HasOrder || stored.Slot.MaxKeptBytes == 0 || stored.Slot.Tag == tag) return FindStop(stored);
+        var changed = $"Its view was made from {DescribeQuery(stored.Slot.Tag)}, but this program reads {DescribeQuery(tag)}. "
+            + "First stop all programs with the former query.";
+        return FindStop(stored) is { } stop ? $"{stop} {changed}" : $"{changed} {StopAndDecide}.";
+    }
+
+    private string? FindStop(Registration stored) => stored switch
     {
         { Halt: Halt.AfterImport } => $"It has stopped after an import, which can repeat events that its view has. {StopAndDecide}.",
         { Halt: Halt.Removed } => $"It was removed, and can lack the events that were deleted since. {StopAndDecide}.",
         { Halt: not Halt.None } => $"An operator has stopped it. {Decide}",
         { HasOrder: true } => stored.OrderedIn == stored.RaftId ? null : Restored,
-        { Slot.MaxKeptBytes: > 0 } when stored.Slot.Tag != tag =>
-            $"Its view was made from {DescribeQuery(stored.Slot.Tag)}, but this program reads {DescribeQuery(tag)}. "
-            + $"First stop all programs with the former query. {StopAndDecide}.",
         _ => null,
     };
 }

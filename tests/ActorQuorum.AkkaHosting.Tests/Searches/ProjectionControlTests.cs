@@ -17,7 +17,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
 
 /// <summary>A projection and its operator, in virtual time.</summary>
-public sealed class ProjectionControlTests
+public sealed partial class ProjectionControlTests
 {
     private const string Name = "view";
 
@@ -26,6 +26,7 @@ public sealed class ProjectionControlTests
     private readonly List<int> _batches = [];
     private SimulatedCluster _cluster = null!;
     private SimulatedProgram _host = null!;
+    private int _starts;
 
     [Fact]
     public void A_large_batch_is_filled_and_is_split_if_its_writes_do_not_fit() => Run(() =>
@@ -44,7 +45,7 @@ public sealed class ProjectionControlTests
         Start(async batch =>
         {
             foreach (var found in batch.Events)
-                batch.Transaction.Delete("seen").Put("seen", $"{(await batch.Store.GetAsync("seen"))?.Value}{found.SequenceNr}");
+                batch.Transaction.Put("seen", $"{(await batch.Store.GetAsync("seen"))?.Value}{found.SequenceNr}");
         });
 
         Read("seen").ShouldBe("123");
@@ -81,7 +82,8 @@ public sealed class ProjectionControlTests
         Write(Record("a", 1, count: 4));
         Start(batch => batch.Events.Any(found => found.SequenceNr == 3) ? throw new IOException("no") : AppendAsync(batch));
         var report = _cluster.Run(program => Admin(program).DescribeAsync(Name, default));
-        report.Clusters[0].Problem.ShouldContain("for event 3 of 'a'");
+        report.Clusters[0].Problem.ShouldContain($"offset {report.Next?.Offset}");
+        ShouldBe(HealthStatus.Degraded, "for event 3 of 'a'");
         report.Next!.Value.Event.SequenceNr.ShouldBe(3);
 
         Operate(admin => admin.SkipAsync(Name, "a", 3, default));
@@ -300,11 +302,12 @@ public sealed class ProjectionControlTests
     private static async Task AppendAsync(ProjectionBatch batch) => batch.Transaction.Put(
         "seen", $"{(await batch.Store.GetAsync("seen"))?.Value}{string.Concat(batch.Events.Select(found => found.SequenceNr))}");
 
-    private static RecordWrite Record(string id, int first, int count, long ticks = long.MaxValue)
+    private static RecordWrite Record(string id, int first, int count, long ticks = long.MaxValue, int size = 1)
     {
         const int Bytes = 4;
         var write = new RecordWrite(id, first - 1, default);
-        write.Add([.. Enumerable.Range(first, count).Select(next => new StoredEvent(next, ticks, "w", "", [], new(Bytes, "", [1])))], 0);
+        var data = new byte[size];
+        write.Add([.. Enumerable.Range(first, count).Select(next => new StoredEvent(next, ticks, "w", "", [], new(Bytes, "", data)))], 0);
         return write;
     }
 
@@ -313,17 +316,22 @@ public sealed class ProjectionControlTests
 
     private static ProjectionAdmin Admin(ProgramContext program) => new(Route(program));
 
-    private void Run(Action test, int level = FeatureLevel.Current) => SimulatedCluster.Replay(
-        seed: 1, seed => new(CommandSet.Current with { SupportedLevel = level }, nodes: 1, seed), cluster =>
+    private void Run(Action test, int level = FeatureLevel.Current) =>
+        Run(seed => new(CommandSet.Current with { SupportedLevel = level }, nodes: 1, seed), test);
+
+    private void Run(Func<ulong, SimulatedCluster> start, Action test) => SimulatedCluster.Replay(
+        seed: 1, start, cluster =>
         {
             _cluster = cluster;
             cluster.RunUntilConverged();
             test();
         });
 
-    private void Start(Func<ProjectionBatch, Task> handle, int batchSize = 32, string? tag = null)
+    private void Start(
+        Func<ProjectionBatch, Task> handle, int batchSize = 32, string? tag = null,
+        Action<QuorumProjectionOptions, QuorumStore>? set = null)
     {
-        _host = _cluster.StartHost($"host{tag}", builder => builder.Services.AddHealthChecks().Services.AddAkka("a", (akka, own) => akka
+        _host = _cluster.StartHost($"h{++_starts}", builder => builder.Services.AddHealthChecks().Services.AddAkka("a", (akka, own) => akka
             .WithQuorum(own.GetRequiredService<QuorumStore>())
             .WithQuorumPersistence()
             .WithQuorumProjection(Name, tag is null ? ProjectionQuery.AllEvents : ProjectionQuery.ByTag(tag), CountAsync, options =>
@@ -331,6 +339,7 @@ public sealed class ProjectionControlTests
                 options.BatchSize = batchSize;
                 options.MaxKeptBytes = 1000;
                 options.MaxBackoff = TimeSpan.FromSeconds(1);
+                set?.Invoke(options, own.GetRequiredService<QuorumStore>());
             })));
         _cluster.RunFor(TimeSpan.FromSeconds(8));
 

@@ -62,7 +62,9 @@ internal sealed class ProjectionHealthSearch(Random random, QuorumStore store, M
         var poison = random.Pick(events);
         chosen.SetResult(poison);
         await PassAsync(way == 1 ? 18 : ProjectionFleet.MaxLagSeconds + 1);
-        await _fleet.CheckProblemAsync($"event {poison.Number} of '{poison.Id}'");
+        await _fleet.CheckProblemAsync("It fails");
+        var named = $"event {poison.Number} of '{poison.Id}'";
+        _fleet.Members.Count(member => member.Status.Problem!.Text.Contains(named, StringComparison.Ordinal)).ShouldBe(1);
         _fleet.Members.Count(member => member.Status.IsLate).ShouldBe(1);
         _fleet.Log.Count.ShouldBeInRange(1, 60);
         await _fleet.CheckViewAsync(events.SkipWhile(next => next != poison));

@@ -78,14 +78,6 @@ internal sealed class HostedProjection(
         return Task.FromResult(new HealthCheckResult(status, text, problem?.Cause, data));
     }
 
-    private static void KeepLastWrites(StoreTransaction writes)
-    {
-        var all = writes.Request.Success;
-        var last = all.Reverse().DistinctBy(write => write.RequestPut?.Key ?? write.RequestDeleteRange.Key).Reverse().ToList();
-        all.Clear();
-        all.AddRange(last);
-    }
-
     private async Task RunAsync(ActorSystem system, ProjectionProcess process, CancellationToken stop, CancellationToken abort)
     {
         // A meter would keep a simulated process in memory after its crash.
@@ -130,9 +122,6 @@ internal sealed class HostedProjection(
                     CancellationToken = stop,
                 }).ConfigureAwait(false);
             }
-
-            // Among several events, the second write of a key may have built on a read, which does not see the first one.
-            if (events.Count == 1) KeepLastWrites(writes);
         }
     }
 }

@@ -15,7 +15,8 @@ public sealed class ProjectionBatch
 
     /// <summary>
     /// Is committed with the offset after the handler returns, so its writes happen exactly once. If one of your conditions is false, the
-    /// handler gets the same events again. If it writes a key twice, or has over 127 conditions or writes, it gets them in smaller batches.
+    /// handler gets the same events again. It gets them in smaller batches if it reads or writes a key that this transaction already
+    /// writes, or has over 127 conditions or writes. One event must not write a key twice.
     /// </summary>
     public StoreTransaction Transaction { get; internal init; } = null!;
 

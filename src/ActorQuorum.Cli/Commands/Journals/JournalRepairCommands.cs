@@ -25,6 +25,7 @@ internal static class JournalRepairCommands
         return options.Attach(command, async (parsed, journal) =>
         {
             var persistenceId = parsed.GetRequiredValue(id);
+            await ProjectionOutput.WarnOfCopiesAsync(journal.Router, persistenceId);
             confirmation.Require(parsed, $"This removes all events and snapshots of '{EventOutput.Name(persistenceId)}' for good.");
             var eraser = new IdEraser(journal.Router, persistenceId)
             {
@@ -57,6 +58,8 @@ internal static class JournalRepairCommands
 
             foreach (var name in import.StoppedProjections)
                 ErrorLine.Write($"The projection '{name}' may have had these events, and has stopped. See `aq journal projections`.");
+            foreach (var name in import.IncompleteProjections)
+                ErrorLine.Write($"The projection '{name}' can lack deleted events of these ids. See `aq journal projections`.");
             if (import.IncompleteIds.Count > 0)
             {
                 ErrorLine.Write(

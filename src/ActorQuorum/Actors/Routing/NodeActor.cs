@@ -44,7 +44,7 @@ internal sealed class NodeActor : TurnActor
             new ProcessorRollout(duty), leases, new AutoCompaction(duty), new StateChecks(duty, repair), new QuorumProblems(duty),
             new MemberDifferences(duty), new MachineProblems(duty), new CorruptionProblem(duty), new MemberSurveys(duty),
             new WriteExpiry(duty), new DescriptorWatch(duty, node.Descriptors),
-            new HeapWatch(duty, context.Lifetime, pending.Memory), new JournalStamps(duty), new OlderLeaderCheck(duty),
+            new HeapWatch(duty, context.Lifetime, pending.Memory), new JournalStamps(duty, space.Journals), new OlderLeaderCheck(duty),
         ];
         _router = new(context, node, pending, _duties, leases, _forElection);
     }

@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
@@ -21,6 +22,12 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
     private const long MinKeptDiskBytes = 48 << 20;
 
     private const int MaxKeys = SpaceAlarms.MaxKeys / 10 * 9;
+
+    /// <summary>A full journal has room for a few copies, so that projections that keep up do not block its deletes.</summary>
+    private const int CopiesPercent = SharePercent + 2;
+
+    /// <summary>The expected index of the last stamped command.</summary>
+    private long _lastIndex;
 
     private enum Cause
     {
@@ -52,13 +59,33 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
         return new(QuorumError.NoSpace, reason, canWait);
     }
 
+    /// <summary>Tells a delete its room for the copies of projections. The commands that are not applied yet share that room.</summary>
+    public ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command)
+    {
+        if (command.Span is not [_, (byte)CommandKind.ChangeJournal, ..]) return command;
+        _lastIndex = Math.Max(_lastIndex, context.Node.View.Core.LastIndex) + 1;
+        var pending = Math.Max(1, _lastIndex - context.State.AppliedIndex);
+        return JournalChange.StampRoom(command, Math.Max(0, MeasureRoom()) / pending);
+    }
+
     /// <summary>Clears the problem that a refusal has raised, once its cause has ended.</summary>
     public void Update()
     {
+        if (context.State.AppliedIndex >= context.Node.View.Core.LastIndex) _lastIndex = 0;
         if (!context.IsLeading || FindCause() == Cause.None) context.Node.View.Problems.Clear(ProblemKind.JournalFull);
     }
 
-    private static long GetShare(MemberLimit quota) => quota.Bytes / 100 * SharePercent;
+    private static long GetShare(MemberLimit quota, int percent = SharePercent) => quota.Bytes / 100 * percent;
+
+    private long MeasureRoom()
+    {
+        if (FindCause() is Cause.LowDisk or Cause.KeyCount) return 0;
+        var sizes = context.State.View.Keys.Sizes;
+        var quotaBytes = Math.Min(
+            GetShare(disks.Quotas.Keys, CopiesPercent), GetShare(disks.Quotas.Store, CopiesPercent) - sizes.LatestDiskBytes);
+        var diskBytes = disks.LimitBytes - (KeptDiskBytes / 4 * 3) - (context.State.FootprintBytes - sizes.History.Sum);
+        return Math.Min(quotaBytes - sizes.LatestBytes, diskBytes);
+    }
 
     private Cause FindCause()
     {

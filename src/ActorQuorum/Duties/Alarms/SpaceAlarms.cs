@@ -45,7 +45,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     /// <summary>Whether this node's disk has room, and no member has reported a shortage.</summary>
     public bool HasRoom => _node.View.DiskSpace == DiskSpace.Enough && _shortages.Count == 0 && !context.State.View.Alarms.HasNoSpace;
 
-    private PersistenceQuota Journals => field ??= new(context, _limits);
+    public PersistenceQuota Journals => field ??= new(context, _limits);
 
     private BlockedMembers Blocked => field ??= new(context, _alarm);
 

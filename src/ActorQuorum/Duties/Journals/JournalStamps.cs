@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
@@ -8,7 +9,7 @@ using ActorQuorum.StateMachine.Auth;
 namespace ActorQuorum.Duties.Journals;
 
 /// <summary>Adds what the state machine cannot know to the commands of journals: the cluster, the time, and a purge's progress.</summary>
-internal sealed class JournalStamps(DutyContext context) : IDuty
+internal sealed class JournalStamps(DutyContext context, PersistenceQuota quota) : IDuty
 {
     /// <summary>A purge rewrites the files of all users. So users other than root can begin one only this often.</summary>
     private static readonly TimeSpan s_purgePause = TimeSpan.FromMinutes(5);
@@ -40,7 +41,8 @@ internal sealed class JournalStamps(DutyContext context) : IDuty
 
     public ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command)
     {
-        if (AppendBatch.NeedsStamp(command.Span)) return AppendBatch.Stamp(command, context.Node.View.ClusterId, context.Clock.GetUtcNow());
+        if (AppendBatch.NeedsStamp(command.Span))
+            return quota.Stamp(AppendBatch.Stamp(command, context.Node.View.ClusterId, context.Clock.GetUtcNow()));
         if (command.Span is not [_, (byte)CommandKind.PurgeJournal, ..] || !Command.TryDecode(command, out _, out var request))
             return command;
         return JournalPurge.Read(request) is { Revision: > 0 } purge ? JournalPurge.AddReport(command, AskMembers(purge)) : command;

@@ -24,6 +24,9 @@ internal sealed class ChangeScope(IKeyIndex index, PersistenceKeys keys, long re
     /// <summary>Whether the feature level permits projections.</summary>
     public bool HasProjections { get; init; }
 
+    /// <inheritdoc cref="JournalChange.RoomBytes"/>
+    public long RoomBytes { get; init; }
+
     public bool HasChanged { get; set; }
 
     public bool Owns(KeyName id) => share?.Owns(Slices.Of(id)) ?? true;

@@ -73,6 +73,7 @@ internal sealed record IdDelete(KeyName Id, long CreatedAt, long To) : IJournalS
         var changed = To == Erasing ? record : record.Delete(To, Writer, NeedsSnapshot, isBeside: ChecksSnapshot);
         if (ChecksSnapshot && changed != record && scope.Index.Count(scope.Keys.Snapshots(Id, To)) == 0) return ChangeResult.NoSnapshot;
         var copies = To == Erasing ? null : SlotKeeper.Plan(scope, Batch, Trim);
+        if (copies is { Count: > 0 } && SlotKeeper.MeasureGrowth(scope, copies, Batch) > scope.RoomBytes) return ChangeResult.NoRoom;
         var outcome = Batch?.Apply(scope.Index, scope.Revision, canErase: true) ?? Trim?.Apply(scope.Index, scope.Revision);
         scope.HasChanged = outcome?.HasChanged == true;
         if (copies is not null) SlotKeeper.Store(scope, copies);

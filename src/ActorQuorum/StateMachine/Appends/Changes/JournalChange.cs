@@ -1,6 +1,8 @@
+using System.Buffers.Binary;
 using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.Appends.Changes;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine.Appends;
@@ -21,6 +23,9 @@ internal enum ChangeResult : byte
 
     /// <summary>The journal can have no further projection.</summary>
     TooManySlots = 4,
+
+    /// <summary>The copies for projections do not fit. It is sent as a refusal, which clients of all releases understand.</summary>
+    NoRoom = 5,
 }
 
 /// <summary>One kind of <see cref="JournalChange"/>.</summary>
@@ -42,6 +47,16 @@ internal interface IJournalStep
 /// <param name="Step">The change.</param>
 internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJournalStep Step)
 {
+    private const int FailedPrecondition = 9;
+
+    private static readonly Refusal s_noRoom = new(
+        FailedPrecondition,
+        "actorquorum: projections still need these events, and the store has no room for their copies; see `aq journal projections`, "
+        + "let them catch up or remove them, and delete again");
+
+    /// <summary>How much the copies for projections may grow the store. The leader decides, because quotas are not in the state.</summary>
+    public long RoomBytes { get; private init; } = long.MaxValue;
+
     /// <inheritdoc cref="MapChange.RaftId"/>
     public long RaftId { get; private init; }
 
@@ -54,7 +69,7 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
         {
             var reader = new PackedReader(default, request.Span);
             var raftId = reader.FixedNumber();
-            reader.FixedNumber();
+            var roomBytes = reader.FixedNumber() is < 0 and var inverted ? ~inverted : long.MaxValue;
             var prefix = reader.Text();
             var shareId = reader.FixedNumber();
             IJournalStep step = reader.Number() switch
@@ -69,12 +84,24 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
                 SlotRelease.Kind => SlotRelease.Read(ref reader, request),
                 _ => throw reader.Damaged(),
             };
-            return reader.IsAtEnd && PersistenceKeys.IsName(prefix) ? new(new(prefix), shareId, step) { RaftId = raftId } : null;
+            return reader.IsAtEnd && PersistenceKeys.IsName(prefix)
+                ? new(new(prefix), shareId, step) { RaftId = raftId, RoomBytes = roomBytes }
+                : null;
         }
         catch (InvalidDataException)
         {
             return null;
         }
+    }
+
+    /// <summary>Returns a copy of a command with <see cref="RoomBytes"/> in place of the leader's time, which no step reads.</summary>
+    public static ReadOnlyMemory<byte> StampRoom(ReadOnlyMemory<byte> command, long roomBytes)
+    {
+        if (!Command.TryDecode(command, out _, out var request) || request.Length <= 2 * sizeof(long)) return command;
+        command.Span.Overlaps(request.Span, out var start);
+        var copy = command.ToArray();
+        BinaryPrimitives.WriteInt64BigEndian(copy.AsSpan(start + 1 + sizeof(long)), ~roomBytes);
+        return copy;
     }
 
     public PackedWriter Encode()
@@ -89,11 +116,13 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
     {
         var scope = new ChangeScope(index, Keys, revision, JournalShare.Find(index, Keys.Share.Span), RaftId)
         {
-            HasProjections = hasProjections,
+            HasProjections = hasProjections, RoomBytes = RoomBytes,
         };
         var isMeant = (scope.Share?.Id ?? 0) == ShareId && !scope.IsRestored;
         if (!isMeant && Step is not Separation) return new(ShareGuard.Misrouted);
-        byte[] answer = [(byte)Step.Apply(scope)];
+        var result = Step.Apply(scope);
+        if (result == ChangeResult.NoRoom) return new(s_noRoom);
+        byte[] answer = [(byte)result];
         return new(null, new(answer.Length, answer), scope.HasChanged);
     }
 }

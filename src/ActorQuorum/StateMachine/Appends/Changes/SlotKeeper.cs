@@ -40,6 +40,16 @@ internal static class SlotKeeper
         return writes;
     }
 
+    /// <summary>Returns the size of the new copies, less that of the records that go as a whole.</summary>
+    public static long MeasureGrowth(ChangeScope scope, OrderedDictionary<ByteString, byte[]> writes, DeleteBatch? batch)
+    {
+        var kept = scope.Keys.Key(SlotKeys.KeptLetter);
+        var added = writes.Where(write => write.Key.Span.StartsWith(kept.Span)).Sum(copy => (long)SlotAccount.KeyBytes + copy.Value.Length);
+        var freed = batch?.Entries.Where(entry => entry.Tag.Span.IsEmpty)
+            .Sum(entry => (long)SlotAccount.KeyBytes + scope.Find(scope.Keys.Record(batch.Id, entry.LastSequenceNr))?.ValueLength);
+        return added - (freed ?? 0);
+    }
+
     public static void Store(ChangeScope scope, OrderedDictionary<ByteString, byte[]> writes)
     {
         foreach (var (key, value) in writes) scope.Put(key, value);

@@ -1,0 +1,230 @@
+using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster.Calls;
+using Google.Protobuf;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace ActorQuorum.AkkaHosting.Tests.Searches;
+
+/// <summary>Slips of developers and operators. None may leave a wrong view that is healthy.</summary>
+public sealed partial class ProjectionControlTests
+{
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_view_does_not_depend_on_the_batches(int seed) => Run(() =>
+    {
+        var random = new Random(seed);
+        var sources = Enumerable.Range(0, 20).Select(next => random.Next(next + 1)).ToList();
+        List<string> expected = [""];
+        foreach (var source in sources) expected.Add($"{expected[source]}x");
+        Write(Record("a", 1, sources.Count));
+        Start(CopyAsync, batchSize: random.Next(4, 32));
+
+        Enumerable.Range(0, expected.Count).Select(next => Read($"v{next}.") ?? "").ToList().ShouldBe(expected);
+        ShouldBe(HealthStatus.Healthy);
+
+        async Task CopyAsync(ProjectionBatch batch)
+        {
+            var store = seed == 1 ? batch.Services.GetRequiredService<QuorumStore>() : batch.Store;
+            foreach (var found in batch.Events)
+            {
+                var key = $"v{sources[(int)found.SequenceNr - 1]}.";
+                var read = seed == 2 ? (await store.RangeAsync(StoreRange.StartingWith(key))).Entries.SingleOrDefault()
+                    : await store.GetAsync(key);
+                batch.Transaction.Put($"v{found.SequenceNr}.", $"{read?.Value}x");
+            }
+        }
+    });
+
+    [Fact]
+    public void An_event_that_writes_a_key_twice_is_refused() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(async batch => batch.Transaction.Put("seen", "70").Put("seen", "130"));
+
+        Read("seen").ShouldBeNull();
+        ShouldBe(HealthStatus.Degraded, "event 1 of 'a'.*key");
+    });
+
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(3, true)]
+    [InlineData(3, false)]
+    public void Erased_copies_are_a_gap_if_their_id_returns(int deleted, bool imports) => Run(() =>
+    {
+        Start(AppendAsync);
+        Operate(admin => admin.StopAsync(Name, default));
+        Write(Record("a", 1, count: 3));
+        Delete(deleted);
+        _cluster.Run(async program =>
+        {
+            var router = Route(program);
+            var snapshots = new SlicedSnapshots(router, 1024, _ => router);
+            List<ExportItem> items = [];
+            await foreach (var item in new JournalExport(router, snapshots).ReadIdAsync("a", default)) items.Add(item);
+            await new IdEraser(router, "a").EraseAsync(waitsForFiles: false, default);
+            if (imports) await new JournalImport(router, snapshots, () => items).RunAsync(default);
+        });
+
+        Operate(admin => admin.OrderAsync(Name, null, default));
+        ShouldBe(imports ? HealthStatus.Unhealthy : HealthStatus.Healthy, imports ? "lacks deleted events" : "");
+        Operate(admin => admin.OrderAsync(Name, null, default));
+        ShouldBe(HealthStatus.Healthy);
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Another_store_gets_the_name_only_after_its_removal(bool hasOldOffsets) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(AppendAsync);
+        StopHost();
+        var lost = StoreRange.StartingWith(hasOldOffsets ? "akka-projections/view/source" : "akka-projections/");
+        _cluster.Run(program => program.Store.DeleteAsync(lost));
+        Write(Record("a", 2, count: 1));
+        Delete(to: 2);
+
+        Start(AppendAsync, set: (options, store) => options.Store = store.Through(inner => new OtherCluster(inner)));
+        ShouldBe(hasOldOffsets ? HealthStatus.Degraded : HealthStatus.Unhealthy, "another store");
+        Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
+        (Read("seen"), Count('k')).ShouldBe((hasOldOffsets ? "12" : "1", 1));
+
+        Operate(admin => admin.RemoveAsync(Name, default));
+        Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
+        ShouldBe(HealthStatus.Healthy);
+    });
+
+    [Theory]
+    [InlineData(1, 30)]
+    [InlineData(3, 30)]
+    [InlineData(3, 15)]
+    public void Deletes_do_not_overfill_the_store(int projections, int ids) => Run(
+        seed => new(1, seed, node => node with { Log = node.Log with { DiskQuotaBytes = 1_000_000 } }), () =>
+        {
+            var names = Enumerable.Range(0, projections).Select(next => $"p{next}").ToList();
+            names.ForEach(name => Operate(admin => admin.OrderAsync(name, JournalPosition.Start, default)));
+            for (var id = 0; id < ids; id++) Write(Record($"id{id}", 1, count: 1, size: 23_200));
+
+            (DeleteAll() is null).ShouldBe(projections == 1);
+            _cluster.RunFor(TimeSpan.FromSeconds(10));
+            _cluster.Run(program => program.Store.PutAsync("lock", ""));
+            names.Skip(1).ToList().ForEach(name => Operate(admin => admin.RemoveAsync(name, default)));
+            DeleteAll().ShouldBeNull();
+            (Count('e'), Count('k')).ShouldBe((0, ids));
+
+            Exception? DeleteAll() => _cluster.Run(async program =>
+            {
+                var all = Task.WhenAll(
+                    Enumerable.Range(0, ids).Select(id => new IdDeleter(Route(program), $"id{id}", null).DeleteAsync(1, null, default)));
+                return (await Task.WhenAny(all)).Exception;
+            });
+        });
+
+    [Fact]
+    public void An_error_leaves_neither_its_id_nor_its_message_in_the_store() => Run(() =>
+    {
+        Write(Record("alice", 1, count: 1));
+        Start(_ => throw new FormatException("secret"));
+        ShouldBe(HealthStatus.Degraded, "alice.*secret");
+
+        var values = _cluster.Run(program => program.Store.RangeAsync(StoreRange.All)).Entries
+            .Select(entry => Encoding.Latin1.GetString(entry.Value.Span)).Where(value => value.Contains("It fails")).ToList();
+        values.Count.ShouldBe(2);
+        values.ShouldAllBe(value => !value.Contains("alice") && !value.Contains("secret"));
+    });
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_write_does_not_hide_a_restore(bool isInBackup, bool continues) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        if (isInBackup)
+        {
+            Start(AppendAsync);
+            StopHost();
+        }
+
+        var backup = Stranger.SaveBackup(_cluster);
+        _cluster.Crash(_cluster.Nodes[0]);
+        _cluster.Successor = _cluster.RestoreBackup(_cluster.Nodes[0], backup);
+        _cluster.Successor.Start();
+        _cluster.RunFor(TimeSpan.FromSeconds(25));
+        Write(Record("a", 2, count: 1));
+        Start(AppendAsync, set: (options, _) => options.ContinuesAfterRestore = continues);
+        if (!continues)
+        {
+            ShouldBe(HealthStatus.Unhealthy, "restore");
+            Operate(admin => admin.OrderAsync(Name, null, default));
+        }
+
+        ShouldBe(HealthStatus.Healthy);
+        Read("seen").ShouldBe("12");
+    });
+
+    [Fact]
+    public void A_worker_drops_the_copies_that_are_erased_after_it_has_read_them() => Run(() =>
+    {
+        Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
+        Write(Record("a", 1, count: 9));
+        Delete(to: 9);
+        Start(batch => Task.Delay(TimeSpan.FromSeconds(3), batch.Services.GetRequiredService<TimeProvider>()), batchSize: 1);
+
+        _cluster.Run(program => new IdEraser(Route(program), "a").EraseAsync(waitsForFiles: false, default));
+        _cluster.RunFor(TimeSpan.FromSeconds(1.5));
+        _batches.ShouldNotBeEmpty();
+        _batches.Clear();
+        _cluster.RunFor(TimeSpan.FromSeconds(10));
+
+        _batches.ShouldBeEmpty();
+        ShouldBe(HealthStatus.Healthy);
+    });
+
+    [Fact]
+    public void A_stop_does_not_hide_another_query() => Run(() =>
+    {
+        Start(AppendAsync);
+        Operate(admin => admin.StopAsync(Name, default));
+        StopHost();
+        Start(AppendAsync, tag: "red");
+
+        ShouldBe(HealthStatus.Unhealthy, "operator has stopped.*reads the tag 'red'");
+    });
+
+    private void StopHost()
+    {
+        _cluster.Stop(_host);
+        _cluster.RunUntil(() => !_host.IsRunning, "the host has stopped");
+    }
+
+    /// <summary>Answers reads with the id of another cluster.</summary>
+    private sealed class OtherCluster(IStoreGateway inner) : IStoreGateway
+    {
+        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+            inner.ProposeAsync(command, cancellationToken);
+
+        public async Task<CommandResult> QueryAsync(
+            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        {
+            var result = await inner.QueryAsync(query, consistency, cancellationToken);
+            if (!Command.TryDecode(query, out var kind, out _) || kind != CommandKind.Range) return result;
+            byte[] merged = [.. result.Payload.Span, .. new RangeResponse { Header = new() { ClusterId = 7 } }.ToByteArray()];
+            return result with { Payload = merged };
+        }
+
+        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+            inner.WatchAsync(keys, fromRevision, cancellationToken);
+    }
+}
