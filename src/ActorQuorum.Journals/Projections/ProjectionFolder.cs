@@ -17,9 +17,6 @@ internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string P
 /// <param name="Order">The last <see cref="Registration.Order"/> that was carried out.</param>
 internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
 {
-    /// <summary>Stands for a cluster before a restore, whose id the journal has forgotten.</summary>
-    public const long UnknownRaftId = -1;
-
     /// <summary>The id before the last restore, or zero. The registrations learn the new one later.</summary>
     public long FormerRaftId { get; init; }
 
@@ -72,9 +69,6 @@ internal sealed class ProjectionFolder
     public bool HasOnlyClaims => Processes.TrueForAll(process => Claims.Exists(claim => ProcessPrefix + claim.Id == $"{process.Key}"));
 
     public bool IsIdle => HasOnlyClaims && Claims.TrueForAll(claim => claim.Slices.Count == 0);
-
-    public bool HasHandledEvents => GetEntries(OffsetPrefix).SelectMany(entry => entry.Value.ToString().Split(' '))
-        .Any(text => JournalPosition.Parse(text)?.Offsets.Any(offset => offset != 0) == true);
 
     private string ClaimPrefix => $"{Path}running/";
 
@@ -152,7 +146,7 @@ internal sealed class ProjectionFolder
         return false;
     }
 
-    /// <summary>A backup can be older than the folder. The eras of a journal in the same cluster show that restore.</summary>
+    /// <summary>A backup can be older than the folder. Until its next write, a journal in the same cluster shows that restore.</summary>
     private async Task<long> FindOriginAsync(ProjectionPlan plan, CancellationToken stop)
     {
         foreach (var part in (await plan.Journal.RequireAllAsync(stop).AnyContext()).Parts)
@@ -160,8 +154,6 @@ internal sealed class ProjectionFolder
             var stored = await Registration.ReadAsync(part, plan.Name, stop).AnyContext();
             if (stored.RaftId != RaftId) continue;
             var (issued, _) = await new JournalQueries(part.Unqueued, part.Keys, isLive: false).ReadOffsetsAsync(stop).AnyContext();
-            var isNew = !stored.Exists && !GetEntries(OffsetPrefix).Any();
-            if (isNew && issued.Eras.Count(era => era.Mark != 0) > 1) return OffsetSource.UnknownRaftId;
             if (issued.ClusterId != 0) return issued.ClusterId;
         }
 

@@ -54,20 +54,12 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         {
             var text = Registrations.Select(stored => plan.Remedies.FindHalt(stored, plan.Tag)).FirstOrDefault(halt => halt is not null);
             if (!HasOrder && _reading?.Folder is { Source: { } source } folder && source.RaftId != folder.RaftId)
-            {
-                text = source.RaftId switch
-                {
-                    0 => plan.Remedies.SharedName,
-                    OffsetSource.UnknownRaftId => plan.Remedies.RestoredEarlier,
-                    _ => plan.Remedies.Restored,
-                };
-            }
-
-            if (Registrations.Any(IsExcluded)) text = "It has no position in its store, and waits.";
+                text = source.RaftId == 0 ? plan.Remedies.SharedName : plan.Remedies.Restored;
             return text is null ? null : new(text) { NeedsDecision = true };
         }
     }
 
+    /// <summary>A second store under one name goes on, because version 0.11 has allowed that.</summary>
     private ProjectionProblem? OtherStore =>
         _reading?.Folder is { } folder && !Registrations.All(folder.Owns) ? new(plan.Remedies.OtherStore) : null;
 
@@ -96,7 +88,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         : null;
 
     /// <summary>Whether a worker must drop the events that it has read under this registration.</summary>
-    public bool MustRestart(Registration read) => IsExcluded(read) || Registrations.Any(latest =>
+    public bool MustRestart(Registration read) => Registrations.Any(latest =>
         latest.RaftId == read.RaftId && latest.ModifiedAt > read.ModifiedAt && latest.CopyErasures != read.CopyErasures);
 
     public void OnRead(ProjectionFolder folder, int clusters)
@@ -122,9 +114,6 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     /// <summary>One problem must not hide another, because a decision accepts them all.</summary>
     private static ProjectionProblem? Join(params ProjectionProblem?[] problems) => problems.Aggregate((first, next) =>
         first is null || next is null ? first ?? next : first with { Text = $"{first.Text} {next.Text}" });
-
-    /// <summary>A second store under one name cannot begin. One that has begun goes on, because version 0.11 has allowed that.</summary>
-    private bool IsExcluded(Registration stored) => _reading?.Folder is { } folder && !folder.Owns(stored) && !folder.HasHandledEvents;
 
     /// <summary>The workers log their own errors.</summary>
     private void LogChange()

@@ -26,10 +26,6 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         "Its name is registered with offsets in another store, so no deleted events are kept for this view. Use that Store, or another "
         + $"name. If that store is no longer used, run `{Command} --remove`, and then use --rebuild or --from.";
 
-    public string RestoredEarlier =>
-        "Its journal was restored, and does not know it. If it has run before, its view can have events that are lost. "
-        + $"For a new or emptied view, run `{Command} --rebuild`.";
-
     private string Decide => $"Empty the view and run `{Command} --rebuild`, or keep the view with --continue.";
 
     private string StopAndDecide => $"Run `{Command} --stop`, empty the view, and use --rebuild. Or keep the view with --continue";

@@ -95,9 +95,9 @@ public sealed partial class ProjectionControlTests
         Delete(to: 2);
 
         Start(AppendAsync, set: (options, store) => options.Store = store.Through(inner => new OtherCluster(inner)));
-        ShouldBe(hasOldOffsets ? HealthStatus.Degraded : HealthStatus.Unhealthy, "another store");
+        ShouldBe(HealthStatus.Degraded, "another store");
         Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
-        (Read("seen"), Count('k')).ShouldBe((hasOldOffsets ? "12" : "1", 1));
+        (Read("seen"), Count('k')).ShouldBe(("12", 1));
 
         Operate(admin => admin.RemoveAsync(Name, default));
         Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
@@ -148,7 +148,7 @@ public sealed partial class ProjectionControlTests
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
-    public void A_write_does_not_hide_a_restore(bool isInBackup, bool continues) => Run(() =>
+    public void A_restore_stops_a_known_projection_but_not_one_that_is_added_later(bool isInBackup, bool continues) => Run(() =>
     {
         Write(Record("a", 1, count: 1));
         if (isInBackup)
@@ -164,7 +164,7 @@ public sealed partial class ProjectionControlTests
         _cluster.RunFor(TimeSpan.FromSeconds(25));
         Write(Record("a", 2, count: 1));
         Start(AppendAsync, set: (options, _) => options.ContinuesAfterRestore = continues);
-        if (!continues)
+        if (isInBackup && !continues)
         {
             ShouldBe(HealthStatus.Unhealthy, "restore");
             Operate(admin => admin.OrderAsync(Name, null, default));
