@@ -2,20 +2,16 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace ActorQuorum.Hosting.LiveSettings;
 
-/// <summary>Finds the sections of the options that this thread is creating: the outermost ones whose children are listed.</summary>
+/// <summary>Finds the section of the options that this thread is creating. It is the first one whose children are listed.</summary>
 internal static class BoundSection
 {
     [ThreadStatic]
-    private static (Type? Type, string? Path) t_current;
-
-    public static bool IsBinding => t_current.Type is not null;
-
-    public static Type Type => t_current.Type ?? typeof(object);
+    private static (bool IsBinding, string? Path) t_current;
 
     public static T Bind<T>(Func<T> create)
     {
         var outer = t_current;
-        t_current = (typeof(T), Path: null);
+        t_current = (IsBinding: true, Path: null);
         try
         {
             return create();
@@ -26,11 +22,6 @@ internal static class BoundSection
         }
     }
 
-    public static bool Is([NotNullWhen(true)] string? listedPath)
-    {
-        if (!IsBinding || t_current.Path == "") return false;
-        if (listedPath?.StartsWith($"{t_current.Path}:", StringComparison.OrdinalIgnoreCase) == true) return false;
-        t_current.Path = listedPath ?? "";
-        return listedPath is not null;
-    }
+    public static bool Is([NotNullWhen(true)] string? listedPath) =>
+        t_current.IsBinding && (t_current.Path ??= listedPath ?? "") == listedPath;
 }

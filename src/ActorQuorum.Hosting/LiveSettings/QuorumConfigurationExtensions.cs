@@ -132,6 +132,28 @@ public static class QuorumConfigurationExtensions
         return builder.ValidateOnStart();
     }
 
+    /// <summary>
+    /// Keeps the last valid options, also while a stored setting has the wrong shape, such as a text for a list. The binder would leave
+    /// that option at its default.
+    /// </summary>
+    /// <typeparam name="TOptions">The type of the options.</typeparam>
+    /// <param name="builder">The builder from <c>AddOptions</c>.</param>
+    /// <param name="section">The section that the options are bound to, such as <c>App:Shop</c>.</param>
+    /// <returns>The same builder.</returns>
+    public static OptionsBuilder<TOptions> KeepLastValid<
+        [DynamicallyAccessedMembers(
+            DynamicallyAccessedMemberTypes.PublicParameterlessConstructor | DynamicallyAccessedMemberTypes.PublicProperties)] TOptions>(
+        this OptionsBuilder<TOptions> builder, string section)
+        where TOptions : class
+    {
+        ArgumentException.ThrowIfNullOrEmpty(section);
+        return builder.KeepLastValid().Configure<IConfiguration>((_, configuration) =>
+        {
+            foreach (var provider in (configuration as IConfigurationRoot)?.Providers.OfType<QuorumConfigurationProvider>() ?? [])
+                provider.RequireShape(section, typeof(TOptions));
+        });
+    }
+
     /// <summary>The prefix <c>settings</c> must not select <c>settings2/</c>.</summary>
     private static string AsFolder(string prefix) => prefix[^1] is '/' or ':' ? prefix : $"{prefix}/";
 

@@ -63,20 +63,16 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         else if (!_showing.IsHeldByCurrentThread && Scheduler.TryWait(Scheduler.Run(copy.ReadAgainAsync), s_maxReload)) Show(copy);
     }
 
-    /// <summary>The options that are being created begin by listing their section. The binder would skip what does not fit.</summary>
+    /// <summary>The options that are being created begin by listing their section. A text in its place would reset them all.</summary>
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
-        if (BoundSection.Is(parentPath) && new OptionsShape(Data, _names).FindMisfit(parentPath, BoundSection.Type) is var (name, expected))
-            throw Misfit(name, expected);
+        if (BoundSection.Is(parentPath) && _names.IsText(parentPath)) throw Misfit(parentPath, OptionsShape.AnObject);
         return base.GetChildKeys(earlierKeys, parentPath);
     }
 
-    /// <summary>The generated binder lists nothing, and asks for each value.</summary>
-    public override bool TryGet(string key, out string? value)
+    public void RequireShape(string section, Type options)
     {
-        if (base.TryGet(key, out value)) return true;
-        if (BoundSection.IsBinding && new OptionsShape(Data, _names).FindAbove(key) is var (name, expected)) throw Misfit(name, expected);
-        return false;
+        if (new OptionsShape(Data, _names).FindMisfit(section, options) is var (name, expected)) throw Misfit(name, expected);
     }
 
     /// <summary>Forgets its cluster, and reads the settings of another one.</summary>

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using ActorQuorum.Stores;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorQuorum.LiveSettings;
@@ -60,7 +59,7 @@ internal sealed class SettingNames(JsonSettings json)
 
         var settings = new Dictionary<string, string?>(keys.Count, StringComparer.OrdinalIgnoreCase);
         var documents = new Dictionary<string, Document>(StringComparer.OrdinalIgnoreCase);
-        var folders = keys.Keys.Select(ConfigurationPath.GetParentPath).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var sorted = keys.Keys.Order(StringComparer.OrdinalIgnoreCase).ToList();
         var room = MaxExpandedLength;
         var texts = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         foreach (var (name, entry) in keys.OrderBy(key => key.Key.Length))
@@ -83,7 +82,7 @@ internal sealed class SettingNames(JsonSettings json)
             }
 
             if (values is not null) documents[name] = new(entry.CreateRevision, isArray, values);
-            else if (text.Length > 0 || entry.Version > 1 || !folders.Contains(name)) texts.Add(name);
+            else if (text.Length > 0 || entry.Version > 1 || !IsFolder(name, sorted)) texts.Add(name);
             foreach (var value in values ?? []) settings[value.Name] = value.Value;
             if (values is null || json == JsonSettings.AsSectionsAndText) settings[name] = text;
         }
@@ -92,6 +91,12 @@ internal sealed class SettingNames(JsonSettings json)
         _texts = texts;
         HasRefusedDocument = hasRefused;
         return settings;
+    }
+
+    private static bool IsFolder(string name, List<string> sorted)
+    {
+        var at = sorted.BinarySearch($"{name}:", StringComparer.OrdinalIgnoreCase);
+        return at >= 0 || (~at < sorted.Count && sorted[~at].StartsWith($"{name}:", StringComparison.OrdinalIgnoreCase));
     }
 
     /// <summary>A value that was stored from a file can have a byte order mark, also of UTF-16.</summary>

@@ -4,7 +4,6 @@ using ActorQuorum.Hosting.LiveSettings;
 using ActorQuorum.LiveSettings;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorQuorum.Server.Tests.Hosting;
@@ -64,17 +63,17 @@ public sealed class JsonSettingTests
     [InlineData("", false)]
     [InlineData("", true)]
     [InlineData("Left = 7", false)]
-    public async Task Kept_options_do_not_begin_with_their_defaults_if_their_key_is_no_document(string text, bool readsEachValue)
+    public async Task Kept_options_do_not_begin_with_their_defaults_if_their_key_is_no_document(string text, bool namesSection)
     {
         await using var served = await ServedNode.StartAsync();
         await served.Store.PutAsync("settings/Pair", text);
 
-        var starting = Replica.StartAsync(served.Connection, builder => builder.AddQuorumConfiguration("settings/")
-            .Services.AddOptions<SettingsTests.Pair>().BindConfiguration("Defaults").KeepLastValid().Configure(pair =>
-            {
-                if (readsEachValue) _ = builder.Configuration["Pair:Left"];
-                else builder.Configuration.Bind("Pair", pair);
-            }));
+        var starting = Replica.StartAsync(served.Connection, builder =>
+        {
+            var options = builder.AddQuorumConfiguration("settings/").Services.AddOptions<SettingsTests.Pair>();
+            if (namesSection) options.BindConfiguration("Defaults").BindConfiguration("Pair").KeepLastValid("Pair");
+            else options.BindConfiguration("Pair").KeepLastValid();
+        });
 
         (await Should.ThrowAsync<InvalidOperationException>(starting)).Message.ShouldContain("'settings/Pair' is not a JSON object");
     }
@@ -88,6 +87,12 @@ public sealed class JsonSettingTests
     [InlineData("App/Shop/Blocked", "[eve,bob]", "App:Shop:Blocked")]
     [InlineData("App/Shop/Branch", "", "App:Shop:Branch")]
     [InlineData("App/Shop/Branch/Branch", "{\"Discount\": 1", "App:Shop:Branch:Branch")]
+    [InlineData("App/Shop/Blocked", "", "App:Shop:Blocked")]
+    [InlineData("App/Shop/Tenants/a", "", "App:Shop:Tenants:a")]
+    [InlineData("App/Shop/Tenants/a/Discount", "5k", "App:Shop:Tenants:a:Discount")]
+    [InlineData("App/Shop/Days", "[1, \"2x\"]", "App:Shop:Days:1")]
+    [InlineData("App/Shop/Days", "[1, null, \"\"]", null)]
+    [InlineData("App/Shop/Tenants", "{\"0\": {\"Discount\": 1}, \"b\": {}}", null)]
     [InlineData("App/Shop/Branch", "{}", null)]
     [InlineData("App/Shop/Blocked", "[]", null)]
     [InlineData("App/Shop", "{\"Blocked\": [], \"Branch\": null, \"Discount\": 1, \"Other\": [1]}", null)]
@@ -102,7 +107,7 @@ public sealed class JsonSettingTests
         }
     }
 
-    private sealed record Shop(int Discount, IList<string> Blocked, Shop? Branch);
+    private sealed record Shop(int Discount, IList<string> Blocked, Shop? Branch, Dictionary<string, Shop> Tenants, int?[] Days);
 
     private static List<KeyValuePair<string, string?>> Read(SettingNames names, Bytes value) =>
         [.. names.Read([new StoreEntry("s", value, 1, 1, 1)], prefixBytes: 0, new HashSet<string>())];
