@@ -15,6 +15,7 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     private static readonly TimeSpan s_maxConflicts = TimeSpan.FromSeconds(5);
 
     private int _successes;
+    private bool _hasWarned;
 
     public int Size { get; private set; } = plan.BatchSize;
 
@@ -29,7 +30,7 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
             var writes = new StoreTransaction();
             var missesWrite = await UnseenWrites.FindAsync(writes, () => HandleAsync(events, writes, abort)).AnyContext();
             if (missesWrite && events.Count > 1) return Shrink(events);
-
+            if (missesWrite) WarnOnce();
             try
             {
                 if (await offsets.TryCommitAsync(writes, positions, abort).AnyContext()) return Grow();
@@ -57,6 +58,14 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
             Shrink(events);
             throw;
         }
+    }
+
+    /// <summary>One stored event cannot be split, and version 0.11 has allowed such a read.</summary>
+    private void WarnOnce()
+    {
+        if (_hasWarned) return;
+        _hasWarned = true;
+        plan.Failed?.Invoke(new("Its handler has read a key after writing it for the same stored event. That read has missed the write."));
     }
 
     private bool Shrink(List<FoundEvent> failed)

@@ -78,6 +78,7 @@ public sealed partial class ProjectionControlTests
         Operate(admin => admin.OrderAsync(Name, null, default));
         ShouldBe(imports ? HealthStatus.Unhealthy : HealthStatus.Healthy, imports ? "lacks deleted events" : "");
         Operate(admin => admin.OrderAsync(Name, null, default));
+        if (imports) Operate(admin => admin.MarkGapsAsync(default));
         ShouldBe(HealthStatus.Healthy);
     });
 
