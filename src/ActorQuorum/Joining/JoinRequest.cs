@@ -69,7 +69,8 @@ internal static class JoinRequest
             if (refusesFounder || await IsReplacedAsync(options, stored, tls, cancellationToken).ConfigureAwait(false))
             {
                 throw new IOException($"{options.Name} cannot join: {mismatch} "
-                    + "To keep its data, start the node without --join and cluster.join. To join that cluster, move the directory away.");
+                    + "If that cluster has replaced this node's, move the directory away, and join it. "
+                    + "Without --join and cluster.join, the node would start, and both clusters could accept writes.");
             }
 
             return prepared with { Warnings = [.. options.Warnings, $"ignores cluster.join: {mismatch}"] };
@@ -144,7 +145,10 @@ internal static class JoinRequest
             cluster.IsRebuilt ? IsSuccessor(cluster, options, stored) : !stored.IsRebuilt && cluster.HasMember(stored.Member));
     }
 
-    /// <summary>A successor is newer than this node's data. A node that was split off and removed shares no member with it.</summary>
+    /// <summary>
+    /// A successor is newer than this node's data. It has one of its members, unless the setting names only new machines. A node that was
+    /// split off and removed has none.
+    /// </summary>
     private static bool IsSuccessor(ServingCluster rebuilt, NodeOptions options, IdentityFile stored)
     {
         try
@@ -153,7 +157,9 @@ internal static class JoinRequest
             var state = store.Read();
             var members = state.Durable.LatestMembership().Members;
             var sharesMember = members.IsEmpty || members.Any(member => rebuilt.HasMember(member.Id) || HasAddress(member.Contact));
-            return sharesMember && rebuilt.Term > state.LastTerm;
+            var asksOwnMembers = options.JoinAddresses.Any(
+                address => members.Any(member => HostAndPort.Matches(member.Contact.ClientAddress, GetAddress([address]))));
+            return (sharesMember || !asksOwnMembers) && rebuilt.Term > state.LastTerm;
         }
         catch (IOException)
         {

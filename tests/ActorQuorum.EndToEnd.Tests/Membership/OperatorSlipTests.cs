@@ -85,7 +85,9 @@ public sealed class OperatorSlipTests : IAsyncLifetime
         await N3.WriteAsync("key", "split");
         await N1.KillAsync();
 
-        await N1.Start("--set", $"cluster.join={N3.ClientAddress}").WaitForOutputAsync("ignores cluster.join");
+        var sentAway = await CliProcess.RunAsync(N1.Start("--set", $"cluster.join={N3.ClientAddress}"));
+        sentAway.Errors.ShouldContain("both clusters could accept writes");
+        await N1.Start("--set", $"cluster.join=[\"{N3.ClientAddress}\", \"{N1.ClientAddress}\"]").WaitForOutputAsync("ignores cluster");
 
         (await N1.ReadAsync("key")).ShouldBe("old");
     }

@@ -77,7 +77,9 @@ internal sealed class LoadedTls
         {
             yield return new(
                 $"{list.Name} has a list of \"{foreignIssuer}\", which no authority in {authority.Name} has signed. "
-                + "A node that starts with it cannot know which certificates are revoked.",
+                + (_settings.PeerHost is null
+                    ? "A node that starts with it refuses each client whose authority has no list."
+                    : "A node that starts with it admits revoked members."),
                 $"Replace {list.Path} with the list of a trusted authority. If an intermediate one made it, add that to {authority.Path}.");
         }
         else if (droppedIssuer is not null && _settings.RevocationList is { } incomplete)
