@@ -7,11 +7,20 @@ using ActorQuorum.Core.Tests.Harness;
 namespace ActorQuorum.Searches.Consensus;
 
 /// <summary>Member 1 of a cluster whose other members a search plays. Times are in milliseconds.</summary>
-internal sealed class LoneCore(RaftOptions options, DurableState durable)
+internal sealed class LoneCore
 {
     public const int ElectionTime = 300;
 
-    public RaftCore Core { get; } = new(options, durable, TimeSpan.Zero);
+    /// <summary>The bounds of the log after all requested writes.</summary>
+    private (long Base, long Last) _submitted;
+
+    public LoneCore(RaftOptions options, DurableState durable)
+    {
+        Core = new(options, durable, TimeSpan.Zero);
+        _submitted = (Core.Log.BaseIndex, Core.Log.LastIndex);
+    }
+
+    public RaftCore Core { get; }
     public long Now { get; set; }
     public TimeSpan Time => TimeSpan.FromMilliseconds(Now);
     public Queue<Persisted> Writes { get; } = [];
@@ -32,9 +41,14 @@ internal sealed class LoneCore(RaftOptions options, DurableState durable)
     public Effects EndTurn()
     {
         var effects = Core.EndTurn();
-        if (effects.Persist is not { } write) return effects;
-        Writes.Enqueue(new(write.LastIndex, write.Generation, write.Sequence));
-        effects.Messages.AddRange(write.OnceDurable);
+        if (effects.Persist is { } write)
+        {
+            Writes.Enqueue(new(write.LastIndex, write.Generation, write.Sequence));
+            effects.Messages.AddRange(write.OnceDurable);
+            _submitted = (write.Base?.Index ?? _submitted.Base, write.LastIndex);
+        }
+
+        Assert.True(_submitted == (Core.Log.BaseIndex, Core.Log.LastIndex), "a change of the log goes to the disk in its own turn");
         return effects;
     }
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Searches.Lives;
@@ -48,6 +49,8 @@ internal sealed class ReplacementSearch(Random random)
         await (await running.StartAsync(ids[0])).PersistAsync(1);
         var sleeping = Connect([(_name, _name)]);
         var sleeper = await sleeping.StartAsync(ids[0]);
+        var saver = Connect([(_name, _name)]);
+        await saver.StartAsync(ids[0]);
         var backup = _site[_name].SaveBackup();
         if (random.OneIn(2)) await JournalSite.SucceedsAsync(AddAsync(_site.Connect(_site.Interrupt(96)), "third"));
         var former = _site[_name];
@@ -56,6 +59,7 @@ internal sealed class ReplacementSearch(Random random)
         if (_original == Original.IsEmptied) _site.Clusters.Remove(_name);
         if (_original == Original.IsAnotherCopy) _site.Restore(_name, backup);
         (await JournalSite.SucceedsAsync(Connect([(_name, Address), (Other, Other)]).StartAsync(ids[0]))).ShouldBeFalse();
+        if (_original != Original.Serves) await RequireNoSaveAsync(saver, ids[0]);
 
         var endpoints = random.Pick(Address, null);
         if (!await TryAcceptAsync(endpoints)) return;
@@ -74,6 +78,15 @@ internal sealed class ReplacementSearch(Random random)
         new(named.ToDictionary(next => next.Name, next => _site.Open(next.Address, hook)), next => _site.Open(next.Endpoints, hook));
 
     private PluginProcess Connect((string Name, string Address)[] named) => new(_site.Keys, keys => new(Link(named), keys));
+
+    /// <summary>A tool saves without reading the id's record. It must still write nothing into the wrong cluster.</summary>
+    private async Task RequireNoSaveAsync(PluginProcess tool, string id)
+    {
+        var before = _site.Revisions;
+        var saving = new SnapshotSaver(tool.Snapshots).SaveAsync(id, sequenceNr: 1, ListActor.ToSnapshot([-1]), actor: null, default);
+        (await JournalSite.SucceedsAsync(saving)).ShouldBeFalse();
+        _site.Revisions.ShouldBe(before);
+    }
 
     private async Task<bool> TryAcceptAsync(string? endpoints)
     {

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.Tests.Searches;
 
@@ -36,6 +37,24 @@ internal sealed class TreeSearch(Random random)
         }
 
         reads.Check(frozen[^1], _index.History.Oldest, _model.Revision);
+        for (var round = 0; round < 50; round++) Allocate();
+    }
+
+    /// <summary>A value that stays in memory must not keep the bytes of one that was written or compacted.</summary>
+    private void Allocate()
+    {
+        var diskBytes = random.Next(2, 500);
+        _index.Sizes = _index.Sizes with { MinDiskBytes = diskBytes };
+        var lengths = Enumerable.Range(0, random.Next(1, 5)).Select(_ => random.Pick(1, diskBytes - 1, diskBytes, 40_000)).ToList();
+        var values = _index.AllocateValues(lengths);
+        values.Select(value => value.Length).ShouldBe(lengths);
+        var arrays = values.GroupBy(value => MemoryMarshal.TryGetArray<byte>(value, out var part) ? part.Array : null);
+        foreach (var sharing in arrays.Where(group => group.Count() > 1))
+        {
+            _index.HasFiles.ShouldBeTrue();
+            sharing.Select(value => value.Length >= diskBytes).Distinct().ShouldHaveSingleItem();
+            sharing.Sum(value => value.Length).ShouldBeLessThanOrEqualTo(ushort.MaxValue);
+        }
     }
 
     private void Append(long revision)

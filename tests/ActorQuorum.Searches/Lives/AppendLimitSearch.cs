@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Querying;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Tests.Searches;
@@ -9,7 +10,8 @@ namespace ActorQuorum.Searches.Lives;
 
 /// <summary>
 /// Appends of each form come close to their limits, meet damaged heads, and are stamped near the end of an epoch. A malformed one changes
-/// nothing, a damaged head refuses only its id, and readers get all other events in the order of the appends.
+/// nothing, a damaged head refuses only its id, and readers get all other events in the order of the appends. Only the oldest form
+/// lets an id begin above sequence number one.
 /// </summary>
 internal sealed class AppendLimitSearch(Random random)
 {
@@ -39,6 +41,8 @@ internal sealed class AppendLimitSearch(Random random)
         var found = await _site.Connect().QueryAsync();
         found.Select(next => ListActor.GetSerial(next.Event)).ShouldBe(_stored);
         for (var i = 1; i < found.Count; i++) found[i].Offset.ShouldBeGreaterThan(found[i - 1].Offset);
+        var ids = await new SlicedQueries(_site.Connect().Journal, IsLive: false).PersistenceIdsAsync().ListAsync();
+        ids.Order(StringComparer.Ordinal).ShouldBe(_stored.Select(serial => $"{serial}").Order(StringComparer.Ordinal));
     }
 
     private async Task AppendAsync()
@@ -55,10 +59,12 @@ internal sealed class AppendLimitSearch(Random random)
 
         var request = AppendBatch.Begin(Keys, count, capacity: 100, random.Pick(Enum.GetValues<Sharing>()), form);
         var tagged = random.Pick(serials);
+        var late = random.OneIn(2) ? random.Pick(serials) : 0;
         foreach (var serial in serials)
         {
-            var record = new EventRecord(0, "", [ListActor.ToEvent(1, serial, "writer")]).Encode();
-            AppendBatch.Write(request, KeyName.Of($"{serial}"), known, last: 1, serial == tagged ? tags : [], record.Span);
+            var skipped = serial == late ? random.Pick(1, 2, 1000) : 0;
+            var record = new EventRecord(0, "", [ListActor.ToEvent(skipped + 1, serial, "writer")]).Encode();
+            AppendBatch.Write(request, KeyName.Of($"{serial}"), skipped + known, skipped + 1, serial == tagged ? tags : [], record.Span);
             if (form == FeatureLevel.IdRecords) AppendBatch.WriteWriters(request, writer: 1, knownWriter: null);
         }
 
@@ -72,9 +78,10 @@ internal sealed class AppendLimitSearch(Random random)
             return;
         }
 
+        var accepted = serials.FindAll(serial => serial != damaged && (serial != late || form < FeatureLevel.StrictAppends));
         result.Payload.ToArray().Select(answer => (AppendResult)answer)
-            .ShouldBe(serials.Select(serial => serial == damaged ? AppendResult.Conflict : AppendResult.Stored));
-        _stored.AddRange(serials.Where(serial => serial != damaged));
+            .ShouldBe(serials.Select(serial => accepted.Contains(serial) ? AppendResult.Stored : AppendResult.Conflict));
+        _stored.AddRange(accepted);
     }
 
     private async Task DamageHeadAsync(KeyName id)

@@ -30,6 +30,7 @@ internal static class RequestLimitSearch
         OverloadLeader(random);
         SendLargeRequests(random);
         RetryInFullStore(random);
+        CountOwnCommands(random);
     }
 
     private static List<T> Take<T>(RouterRig rig) => [.. rig.Flush().Select(sent => sent.Message).OfType<T>()];
@@ -104,6 +105,34 @@ internal static class RequestLimitSearch
                 if (oldest.Forward.AnswersItself && result == s_success) continue;
                 Assert.Equal(new(oldest.Forward.RequestId, result, null, null) { AppliedIndex = id }, Assert.Single(replies));
             }
+        }
+    }
+
+    /// <summary>The metrics count each write of this node's callers, also in a batch. Reads and forwarded writes do not count.</summary>
+    private static void CountOwnCommands(Random random)
+    {
+        var rig = new RouterRig(random.Pick(FeatureLevel.Initial, FeatureLevel.Current));
+        rig.Elect(rig.Node.Self);
+        var open = 0;
+        var failed = 0L;
+        for (var id = 1; id < 200; id++)
+        {
+            var kind = random.Pick(RequestKind.Query, RequestKind.Command, RequestKind.Command);
+            var payload = kind == RequestKind.Query ? StoredText.Get("key") : StoredText.Put("key", "value");
+            var isOwn = !random.OneIn(4);
+            if (isOwn) rig.Router.Accept(new Call(kind, payload, timeoutSeconds: 1).Request);
+            else rig.Router.Accept(s_peer, new(id, kind, payload, TimeSpan.FromSeconds(1)));
+            if (isOwn && kind == RequestKind.Command) open++;
+            if (!random.OneIn(3)) continue;
+            rig.Flush();
+            if (random.OneIn(3))
+            {
+                rig.Tick(TimeSpan.FromSeconds(2));
+                failed += open;
+                open = 0;
+            }
+
+            Assert.Equal((open, failed), (rig.Pending.CommandCount, rig.Pending.FailedCommandCount));
         }
     }
 
