@@ -85,7 +85,7 @@ internal sealed class EndpointSearch(Random random)
         Assert.Equal(QuorumClientState.Connected, client.Session.State);
     }
 
-    /// <summary>An error that waiting cannot mend comes at once. A single failed handshake is no such error.</summary>
+    /// <summary>A permanent error is reported at once. A single failed handshake is not permanent.</summary>
     private async Task MisconfigureAsync()
     {
         var condition = random.Pick(NodeCondition.WrongTls, NodeCondition.WrongTls, NodeCondition.Forbidding, NodeCondition.Down);

@@ -14,7 +14,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace ActorQuorum.Searches.Commands;
 
-/// <summary>What a node concludes from a command before it is applied must fit what the command then does.</summary>
+/// <summary>A node's checks before a command must agree with the command's effect.</summary>
 internal sealed class AdmissionSearch(Random random)
 {
     [SearchKind("admission", seeds: 2)]

@@ -40,7 +40,7 @@ internal sealed class TreeSearch(Random random)
         for (var round = 0; round < 50; round++) Allocate();
     }
 
-    /// <summary>A value that stays in memory must not keep the bytes of one that was written or compacted.</summary>
+    /// <summary>Values may share an array only if they leave the memory together.</summary>
     private void Allocate()
     {
         var diskBytes = random.Next(2, 500);

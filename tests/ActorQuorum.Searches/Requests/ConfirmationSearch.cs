@@ -9,7 +9,7 @@ using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches.Requests;
 
-/// <summary>What a router tells the core about a query: whether it may wait for a heartbeat, and who is its witness.</summary>
+/// <summary>A router tells the core whether a query may wait for a heartbeat, and names its witness.</summary>
 internal static class ConfirmationSearch
 {
     private const int ManyLeases = 3;
