@@ -144,12 +144,31 @@ public sealed class CertificateProblemTests : IDisposable
         }
     }
 
-    [Fact]
-    public void A_certificate_without_an_allowed_name_is_a_problem()
+    [Theory]
+    [InlineData("n1", true)]
+    [InlineData("n2", false)]
+    public async Task A_renamed_certificate_is_a_problem_if_the_member_has_listed_itself(string allowed, bool isProblem)
     {
-        _allowedNames = ["member"];
+        _allowedNames = [allowed];
         Open();
-        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("allowed-common-names");
+        _problems.All.ShouldBeEmpty();
+
+        WriteCertificate(_authority, name: "renamed");
+        await CheckAsync();
+
+        _problems.All.Any(problem => problem.Description.Contains("allowed-common-names")).ShouldBe(isProblem);
+    }
+
+    [Fact]
+    public async Task A_certificate_is_a_problem_until_it_becomes_valid()
+    {
+        WriteCertificate(_authority, from: _time.GetUtcNow() + PortTls.CheckPeriod);
+        Open();
+        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("not valid before");
+
+        await CheckAsync();
+
+        _problems.All.ShouldBeEmpty();
     }
 
     [SkippableFact]
@@ -184,9 +203,10 @@ public sealed class CertificateProblemTests : IDisposable
         await done.Task.InTime();
     }
 
-    private void WriteCertificate(DevelopmentAuthority signer, string host = "127.0.0.1", int days = 50)
+    private void WriteCertificate(
+        DevelopmentAuthority signer, string host = "127.0.0.1", int days = 50, string name = "n1", DateTimeOffset? from = null)
     {
-        using var certificate = signer.IssueForNode("n1", [host], s_start, s_start.AddDays(days));
+        using var certificate = signer.IssueForNode(name, [host], from ?? s_start, s_start.AddDays(days));
         using var key = certificate.GetECDsaPrivateKey()!;
         Write("certificate", $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}");
     }

@@ -12,6 +12,9 @@ internal sealed class LoadedTls
     /// <summary>The lists of the file, and earlier ones that it has dropped. So a wrong file readmits nobody.</summary>
     private readonly RevokedCertificates[] _lists;
 
+    /// <summary>A member can list only the others' names. So its own name is required only if an earlier certificate had one.</summary>
+    private readonly bool _listsItself;
+
     public LoadedTls(
         PortTlsSettings settings, SslStreamCertificateContext certificate, X509Certificate2Collection authorities,
         RevokedCertificates? lists, LoadedTls? previous)
@@ -28,6 +31,7 @@ internal sealed class LoadedTls
         // because the forgotten list of a former authority must not end the quorum.
         var needsOwnList = foreignIssuer is not null && settings.PeerHost is null && (previous is null || previous.Rules.NeedsOwnList);
         Rules = new(settings.Section, _lists, settings.CommonNames, settings.HostNames) { NeedsOwnList = needsOwnList };
+        _listsItself = previous is { _listsItself: true } || Rules.IsAllowed(certificate.TargetCertificate);
         Ends = [.. ListEnds()];
         Faults = [.. FindFaults(foreignIssuer, dropped?.FindTrustedIssuer(signers))];
     }
@@ -114,7 +118,7 @@ internal sealed class LoadedTls
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
         if (!chain.Build(own)) return $"is no member's certificate from an authority in {_settings.Authority!.Name}";
         if (Rules.CheckRevocation(ChainLink.ListAll(own, chain)) is not null) return "is revoked";
-        if (!Rules.IsAllowed(own)) return $"has no name from {_settings.Section}.allowed-common-names or allowed-hostnames";
+        if (_listsItself && !Rules.IsAllowed(own)) return $"has no name from {_settings.Section}.allowed-common-names or allowed-hostnames";
         var canBeDialled = Uri.CheckHostName(host) != UriHostNameType.Unknown && !new HostAndPort(host, 0).HasWildcard;
         return canBeDialled && !own.MatchesHostname(host) ? $"is not valid for {host}" : null;
     }

@@ -51,7 +51,8 @@ internal sealed class PortTls : IDisposable
         .Select(failure => new TlsFault(
             $"{failure.TrimEnd('.')}. The old content stays in use, but the next start would fail.",
             "Put a complete and readable file there. The node loads it without a restart."))
-        .Concat(_loaded.Faults);
+        .Concat(_loaded.Faults)
+        .Concat(FindEarlyUse());
 
     /// <summary>Starts the periodic checks.</summary>
     public void Start() => _timer = _time.CreateTimer(state => _ = CheckAsync(), null, CheckPeriod, CheckPeriod);
@@ -78,6 +79,16 @@ internal sealed class PortTls : IDisposable
         // The list can have changed during the handshake.
         connection.CloseIfRevoked();
         return connection;
+    }
+
+    private IEnumerable<TlsFault> FindEarlyUse()
+    {
+        var context = _loaded.Certificate;
+        DateTimeOffset start = context.IntermediateCertificates.Append(context.TargetCertificate).Max(link => link.NotBefore);
+        if (start <= _time.GetUtcNow()) yield break;
+        yield return new(
+            $"{_settings.Certificate.Name} is not valid before {start:u}, so new connections fail until then.",
+            "Put the previous certificate back, or correct the clock. Restart no member meanwhile.");
     }
 
     private Task RefreshFilesAsync() => Task.WhenAll(
