@@ -30,7 +30,9 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
 
     /// <summary>The cluster that the shown settings came from.</summary>
     private ClusterStay? _source;
-    private volatile bool _hasLostSource;
+
+    /// <summary>The keys that an empty successor of the cluster has not got back yet. They stay in use.</summary>
+    private volatile StoreEntry[] _lost = [];
 
     /// <summary>Opens the store, and returns the client if this provider owns it. It is null while a host's node has not started.</summary>
     public Func<(QuorumStore Store, IDisposable? Client)>? Connect { get; set; }
@@ -43,7 +45,8 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     {
         get
         {
-            if (_hasLostSource) return $"The cluster was replaced by one without settings under '{prefix}'. Restore them.";
+            if (_lost is [var lost, ..])
+                return $"The cluster was replaced by one without settings such as '{lost.Key}'. Restore them, or restart to drop them.";
             if (_names.HasRefusedDocument) return "A JSON document of the settings is invalid, so its new values are not in use.";
             return _copy?.Current.Problem is null ? null : $"The settings under '{prefix}' cannot be read, and can be outdated.";
         }
@@ -84,6 +87,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         {
             _names = new(json);
             _shown = null;
+            _lost = [];
             Data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
         }
 
@@ -177,15 +181,18 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
 
     private void Show(LocalCopyState state)
     {
-        var hadLostSource = _hasLostSource;
-        _hasLostSource = state.Entries.Count == 0 && _shown is { Count: > 0 } && _source is { HasEnded: true };
-        if (_hasLostSource && !hadLostSource) _log.LogWarning("The settings stay as they are. {Reason}", Problem);
-        if (_hasLostSource) return;
+        if (state.Entries.Count == 0 && _shown is { Count: > 0 } && _source is { HasEnded: true })
+        {
+            _lost = [.. _lost, .. _shown.Values];
+            _log.LogWarning("The settings stay as they are. {Reason}", Problem);
+        }
+
         if (state.IsCurrent) _source = _store?.Gateway.Stay;
         if (state.Entries == _shown) return;
         _shown = state.Entries;
         HashSet<string> warnings = [];
-        Data = _names.Read(state.Entries.Values, _prefixBytes, warnings);
+        _lost = Array.FindAll(_lost, entry => !state.Entries.ContainsKey(entry.Key));
+        Data = _names.Read(_lost.Concat(state.Entries.Values), _prefixBytes, warnings);
         foreach (var warning in warnings.Except(_warnings)) Warn(warning);
         _warnings = warnings;
         try

@@ -112,7 +112,7 @@ public sealed class ClusterMarkTests
 
     [Fact]
     [Trait("Length", "medium")]
-    public async Task The_settings_stay_until_an_empty_successor_has_some()
+    public async Task Each_setting_stays_until_an_empty_successor_has_it()
     {
         await using var first = await ServedNode.StartAsync();
         await using var second = await ServedNode.StartAsync();
@@ -130,7 +130,13 @@ public sealed class ClusterMarkTests
         await Eventually.ShouldBeAsync(async () => provider.Problem?.Contains("was replaced") == true, "the problem appears");
         app.Configuration["Where"].ShouldBe("first");
         await second.Store.PutAsync("settings/Other", "").InTime();
-        await Eventually.ShouldBeAsync(async () => app.Configuration["Where"] is null && provider.Problem is null, "the settings follow");
+        await Eventually.ShouldBeAsync(async () => app.Configuration["Other"] == "", "a new setting arrives");
+        app.Configuration["Where"].ShouldBe("first");
+        provider.Problem.ShouldNotBeNull();
+
+        await second.Store.PutAsync("settings/Where", "second").InTime();
+        await Eventually.ShouldBeAsync(async () => app.Configuration["Where"] == "second", "the setting follows");
+        provider.Problem.ShouldBeNull();
     }
 
     [Fact]
