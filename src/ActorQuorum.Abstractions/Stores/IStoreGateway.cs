@@ -69,6 +69,7 @@ internal interface IStoreGateway : IWatchSource
 internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 {
     private static readonly TimeSpan s_leaderCheckPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_maxLag = TimeSpan.FromSeconds(4);
 
     public long Term => node.Status.Term;
 
@@ -101,12 +102,22 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
         KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        await using var check = Scheduler.Time.CreateTimer(_ => EndWithoutLeader(), null, s_leaderCheckPeriod, s_leaderCheckPeriod);
-        await foreach (var changes in WatchAsync(keys, fromRevision, ended.Token).AnyContext()) yield return changes;
-
-        void EndWithoutLeader()
+        var checking = EndWhenBehindAsync(ended);
+        try
         {
-            if (node.Status.IsCutOff) ended.Cancel();
+            await foreach (var changes in WatchAsync(keys, fromRevision, ended.Token).AnyContext()) yield return changes;
         }
+        finally
+        {
+            await ended.SignalAsync().AnyContext();
+            await checking.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task EndWhenBehindAsync(CancellationTokenSource ended)
+    {
+        do await Task.Delay(s_leaderCheckPeriod, Scheduler.Time, ended.Token).AnyContext();
+        while (await ReadProbe.IsUpToDateAsync(node, s_maxLag, Scheduler.Time, ended.Token).AnyContext());
+        await ended.SignalAsync().AnyContext();
     }
 }

@@ -1,5 +1,6 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 
 namespace ActorQuorum.Client.Watches;
@@ -26,10 +27,10 @@ internal sealed class NodeWatches
 
     public bool Remove(SharedWatch watch) => _byId.Remove(watch.Id);
 
-    public WatchRequest Ping()
+    public WatchRequest Ping(WatchKind kind)
     {
         _unconfirmed.Enqueue(PingId);
-        return StreamPulse.Ping;
+        return kind == WatchKind.Unbroken ? StreamPulse.StrictPing : StreamPulse.Ping;
     }
 
     public WatchRequest Create(SharedWatch watch)

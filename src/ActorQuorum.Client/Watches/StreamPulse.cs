@@ -37,6 +37,10 @@ internal sealed class StreamPulse(WatchKind kind = WatchKind.Ordinary)
         CreateRequest = new() { Key = ByteString.CopyFrom(1), RangeEnd = ByteString.CopyFrom(1), StartRevision = -1 },
     };
 
+    /// <summary>Like <see cref="Ping"/>, but a node of this release first checks that it is up to date.</summary>
+    public static WatchRequest StrictPing { get; } =
+        new() { CreateRequest = new(Ping.CreateRequest) { StartRevision = ReadProbe.StrictPing } };
+
     public bool IsSilent => _quietTicks >= (TicksPerPing + TicksForPong) << (_hasHeard ? _doublings : 0);
 
     /// <summary>A local copy must be quicker, because its node may have been behind for a while before it fell silent.</summary>

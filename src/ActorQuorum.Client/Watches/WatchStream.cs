@@ -234,7 +234,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         {
             if (_isSplitOff && _watches.Count == 0) return null;
             List<WatchRequest> batch = [];
-            if (_pulse.TryBeginPing()) batch.Add(_atNode.Ping());
+            if (_pulse.TryBeginPing()) batch.Add(_atNode.Ping(kind));
             if (_pulse.TryAskForProgress()) batch.Add(new() { ProgressRequest = new() });
             while (batch.Count < MaxUnconfirmed && _toCancel.TryDequeue(out var id))
                 batch.Add(new() { CancelRequest = new() { WatchId = id } });

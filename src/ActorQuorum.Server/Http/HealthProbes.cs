@@ -4,6 +4,7 @@ using ActorQuorum.Node;
 using ActorQuorum.Replicas;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Stores;
 using Microsoft.Extensions.Primitives;
 
 namespace ActorQuorum.Server.Http;

@@ -7,6 +7,7 @@ using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;
 using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;

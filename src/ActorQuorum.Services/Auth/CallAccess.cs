@@ -8,6 +8,7 @@ using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Records;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Stores;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Auth;

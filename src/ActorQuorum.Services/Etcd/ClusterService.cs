@@ -5,6 +5,7 @@ using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd.Wire;
+using ActorQuorum.Stores;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;

@@ -8,6 +8,7 @@ using ActorQuorum.Server.Records;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;
 

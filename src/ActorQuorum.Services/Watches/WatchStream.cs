@@ -6,6 +6,7 @@ using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Server.Watches;
 
@@ -24,6 +25,7 @@ internal sealed class WatchStream : IDisposable
     // The measured memory overhead of one watch, excluding its key.
     private const int WatchBytes = 600;
     private static readonly byte[] s_lowestKey = [0];
+    private static readonly TimeSpan s_maxLag = TimeSpan.FromSeconds(2);
 
     private readonly IQuorumNode _node;
     private readonly WatchHub _hub;
@@ -72,10 +74,12 @@ internal sealed class WatchStream : IDisposable
     {
         var slots = request.CalculateSize() > SmallRequestBytes ? MaxQueuedRequests : 1;
         for (var i = 0; i < slots; i++) await _requestSlots.WaitAsync(cancellationToken);
+        var isBehind = request.CreateRequest is { StartRevision: ReadProbe.StrictPing } ping && ping.Key == ping.RangeEnd
+            && !await ReadProbe.IsUpToDateAsync(_node, s_maxLag, _time, cancellationToken);
         _work.Writer.TryWrite(async () =>
         {
             _requestSlots.Release(slots);
-            await HandleAsync(request);
+            await (isBehind ? RefuseAsync(EtcdErrors.NoLeader) : HandleAsync(request));
         });
     }
 
@@ -124,10 +128,7 @@ internal sealed class WatchStream : IDisposable
         if (reason is null && !_options.WatchMemory.TryTake(sizeBytes)) reason = ErrorTable.TooManyRequests.Detail;
         if (reason is not null)
         {
-            await _output.SendAsync(new(Header(_hub.Source.History.Revision), WatchAnswer.NoWatch)
-            {
-                IsCreated = true, IsCanceled = true, CancelReason = reason,
-            });
+            await RefuseAsync(reason);
             return;
         }
 
@@ -156,6 +157,9 @@ internal sealed class WatchStream : IDisposable
         await _output.SendAsync(new(Header(revision), watch.Id) { IsCreated = true });
         _work.Writer.TryWrite(watch.Read);
     }
+
+    private ValueTask RefuseAsync(string reason) => _output.SendAsync(
+        new(Header(_hub.Source.History.Revision), WatchAnswer.NoWatch) { IsCreated = true, IsCanceled = true, CancelReason = reason });
 
     private string? Validate(WatchCreateRequest request, KeyInterval keys)
     {
