@@ -2,6 +2,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Formats.Tests.Harness;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Formats.Tests;
@@ -21,5 +22,23 @@ public sealed class ProjectionExampleTests
 
         (next.PersistenceId, next.Event.SequenceNr, $"{new Bytes(next.Event.Payload.Bytes)}").ShouldBe(("a", 1, "hi"));
         (await admin.ReadAsync("view", default)).Single().Account.KeptBytes.ShouldBeInRange(256, 511);
+
+        // The example lacks the optional fields of a registration.
+        var slot = (await admin.ReadAsync("view", default)).Single().Keys.Slot.Memory;
+        await node.Store.PutAsync(slot, (byte[])[.. (await node.Store.GetAsync(slot))!.Value.Span, 7, 2]);
+        (await admin.ReadAsync("view", default)).Select(stored => (stored.OffsetsIn, stored.CopyErasures)).ShouldBe([(7, 2)]);
+        await node.Store.PutAsync("akka-projections/view/source", "actorquorum 7 3 -5");
+        var folder = await ProjectionFolder.ReadAsync(node.Store, "akka-projections/view/", default);
+        folder.Source.ShouldBe(new("actorquorum", RaftId: 7, Order: 3) { FormerRaftId = -5 });
+    }
+
+    [Theory]
+    [InlineData("FFFFFFFFFFFFFEFF", 256)]
+    [InlineData("0000000000000100", long.MaxValue)]
+    public void A_stored_change_has_a_limit_for_copies_only_in_place_of_its_time(string stamp, long roomBytes)
+    {
+        var settlement = Convert.FromHexString($"010000000000000007{stamp}016A000000000000000004010000000000000007");
+
+        JournalChange.Read(settlement).ShouldNotBeNull().RoomBytes.ShouldBe(roomBytes);
     }
 }

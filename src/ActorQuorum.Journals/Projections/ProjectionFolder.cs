@@ -93,6 +93,15 @@ internal sealed class ProjectionFolder
         }
     }
 
+    public static async Task<ProjectionFolder> ReadAsync(QuorumStore store, string path, CancellationToken stop)
+    {
+        var request = StoreReader.Request(StoreRange.Between($"{path}offsets/", $"{path}source\0").Interval, limit: 0);
+        var (found, revision) = await store.RangeAsync(request, stop).AnyContext();
+        var entries = found.Kvs.Select(next =>
+            new StoreEntry(next.Key.Memory, next.Value.Memory, next.CreateRevision, next.ModRevision, next.Version) { Lease = next.Lease });
+        return new(store, path, [.. entries], revision) { RaftId = (long)(found.Header?.ClusterId ?? store.Gateway.ClusterId) };
+    }
+
     public Task<ProjectionFolder> ReadAgainAsync(CancellationToken stop) => ReadAsync(_store, Path, stop);
 
     /// <summary>Whether a registration is free, or names this store or the one that it was restored from.</summary>
@@ -127,15 +136,6 @@ internal sealed class ProjectionFolder
         $"{string.Join(' ', claim.Slices.OrderBy(own => own.First))}\n{claim.Problem[..Math.Min(claim.Problem.Length, MaxProblemLength)]}");
 
     private static long ReadNumber(string text) => long.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : 0;
-
-    private static async Task<ProjectionFolder> ReadAsync(QuorumStore store, string path, CancellationToken stop)
-    {
-        var request = StoreReader.Request(StoreRange.Between($"{path}offsets/", $"{path}source\0").Interval, limit: 0);
-        var (found, revision) = await store.RangeAsync(request, stop).AnyContext();
-        var entries = found.Kvs.Select(next =>
-            new StoreEntry(next.Key.Memory, next.Value.Memory, next.CreateRevision, next.ModRevision, next.Version) { Lease = next.Lease });
-        return new(store, path, [.. entries], revision) { RaftId = (long)(found.Header?.ClusterId ?? store.Gateway.ClusterId) };
-    }
 
     private static async Task<bool> HasEventsAsync(JournalRouter journal, CancellationToken stop)
     {

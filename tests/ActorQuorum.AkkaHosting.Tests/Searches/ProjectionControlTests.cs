@@ -17,24 +17,15 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
 
 /// <summary>A projection and its operator, in virtual time.</summary>
-public sealed partial class ProjectionControlTests
+public sealed class ProjectionControlTests : ProjectionRig
 {
-    private const string Name = "view";
-
-    private static readonly PersistenceKeys s_keys = new(PersistenceKeys.DefaultPrefix);
-
-    private readonly List<int> _batches = [];
-    private SimulatedCluster _cluster = null!;
-    private SimulatedProgram _host = null!;
-    private int _starts;
-
     [Fact]
     public void A_large_batch_is_filled_and_is_split_if_its_writes_do_not_fit() => Run(() =>
     {
         Write([.. Enumerable.Range(0, 200).Select(i => Record($"id{i}", 1, count: 1))]);
         Start(async batch => batch.Events.ToList().ForEach(found => batch.Transaction.Put(found.PersistenceId, "")), batchSize: 1000);
 
-        _batches.ShouldBe([200, 100, 100]);
+        Batches.ShouldBe([200, 100, 100]);
         ShouldBe(HealthStatus.Healthy);
     });
 
@@ -61,8 +52,8 @@ public sealed partial class ProjectionControlTests
             await AppendAsync(batch);
         });
 
-        _cluster.Stop(_host);
-        _cluster.RunUntil(() => !_host.IsRunning, "the host has stopped", withinSeconds: 20);
+        Cluster.Stop(Host);
+        Cluster.RunUntil(() => !Host.IsRunning, "the host has stopped", withinSeconds: 20);
 
         Read("seen").ShouldBe("1");
     });
@@ -81,7 +72,7 @@ public sealed partial class ProjectionControlTests
     {
         Write(Record("a", 1, count: 4));
         Start(batch => batch.Events.Any(found => found.SequenceNr == 3) ? throw new IOException("no") : AppendAsync(batch));
-        var report = _cluster.Run(program => Admin(program).DescribeAsync(Name, default));
+        var report = Cluster.Run(program => Admin(program).DescribeAsync(Name, default));
         report.Clusters[0].Problem.ShouldContain($"offset {report.Next?.Offset}");
         ShouldBe(HealthStatus.Degraded, "for event 3 of 'a'");
         report.Next!.Value.Event.SequenceNr.ShouldBe(3);
@@ -98,8 +89,8 @@ public sealed partial class ProjectionControlTests
     public void It_begins_at_an_offset_of_version_0_11_or_of_an_operator(bool isOld) => Run(() =>
     {
         Write(Record("a", 1, count: 1));
-        var end = _cluster.Run(program => Admin(program).FindEndAsync(default));
-        if (isOld) _cluster.Run(program => program.Store.PutAsync("akka-projections/view/offsets/0000", $"0-1023:0:{end.Offsets[0]}"));
+        var end = Cluster.Run(program => Admin(program).FindEndAsync(default));
+        if (isOld) Cluster.Run(program => program.Store.PutAsync("akka-projections/view/offsets/0000", $"0-1023:0:{end.Offsets[0]}"));
         else Operate(admin => admin.OrderAsync(Name, end, default));
         Write(Record("a", 2, count: 1));
         if (!isOld) Delete(to: 2);
@@ -122,7 +113,7 @@ public sealed partial class ProjectionControlTests
         foreach (var to in new[] { 1, 2 }) Delete(to);
         (Count('e'), Count('k')).ShouldBe((0, 1));
 
-        if (step == "erase") _cluster.Run(program => new IdEraser(Route(program), "a").EraseAsync(waitsForFiles: false, default));
+        if (step == "erase") Cluster.Run(program => new IdEraser(Route(program), "a").EraseAsync(waitsForFiles: false, default));
         else Operate(admin => step == "remove" ? admin.RemoveAsync(Name, default) : admin.OrderAsync(Name, null, default));
 
         (Count('k'), Read("seen")).ShouldBe((0, seen));
@@ -136,7 +127,7 @@ public sealed partial class ProjectionControlTests
         Operate(admin => admin.StopAsync(Name, default));
         for (var next = 1; next <= 5; next++) Write(Record("a", next, count: 1));
         Delete(to: 5);
-        _cluster.RunFor(TimeSpan.FromSeconds(3));
+        Cluster.RunFor(TimeSpan.FromSeconds(3));
         ShouldBe(HealthStatus.Unhealthy, "operator has stopped.*lacks deleted events");
 
         Operate(admin => admin.OrderAsync(Name, null, default));
@@ -148,12 +139,12 @@ public sealed partial class ProjectionControlTests
     [Fact]
     public void A_process_of_version_0_11_is_reported_and_keeps_a_stop_unconfirmed() => Run(() =>
     {
-        _cluster.Run(program => program.Store.PutAsync("akka-projections/view/processes/old", "1"));
+        Cluster.Run(program => program.Store.PutAsync("akka-projections/view/processes/old", "1"));
         Start(AppendAsync);
         ShouldBe(HealthStatus.Degraded, "version 0.11");
 
         Operate(admin => admin.StopAsync(Name, default));
-        _cluster.Run(program => Admin(program).ReadAsync(Name, default)).Single().MayBeWorking.ShouldBeTrue();
+        Cluster.Run(program => Admin(program).ReadAsync(Name, default)).Single().MayBeWorking.ShouldBeTrue();
     });
 
     [Fact]
@@ -162,8 +153,8 @@ public sealed partial class ProjectionControlTests
         Start(AppendAsync);
         ExportItem[] file = [new ExportedEvent(new(0, "a", new(1, 1, "w", "", [], new(4, "", [1]))))];
 
-        _cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
-        _cluster.RunFor(TimeSpan.FromSeconds(3));
+        Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
+        Cluster.RunFor(TimeSpan.FromSeconds(3));
 
         Read("seen").ShouldBe("1");
     });
@@ -172,7 +163,7 @@ public sealed partial class ProjectionControlTests
     public void Another_query_under_the_same_name_waits_for_a_decision() => Run(() =>
     {
         Start(AppendAsync);
-        _cluster.Stop(_host);
+        Cluster.Stop(Host);
         Start(AppendAsync, tag: "red");
         ShouldBe(HealthStatus.Unhealthy, "made from all events, but this program reads the tag 'red'");
 
@@ -216,7 +207,7 @@ public sealed partial class ProjectionControlTests
             Action[] episodes = [Pause, Rebuild, Skip, Jump, Lose];
             episodes[random.Next(episodes.Length)]();
             view += Add(1 + random.Next(3));
-            _cluster.RunFor(TimeSpan.FromSeconds(3));
+            Cluster.RunFor(TimeSpan.FromSeconds(3));
             (Read("seen"), Count('k')).ShouldBe((view, 0));
             ShouldBe(HealthStatus.Healthy);
         }
@@ -249,7 +240,7 @@ public sealed partial class ProjectionControlTests
             MayBeWorking().ShouldBeFalse();
         }
 
-        bool MayBeWorking() => _cluster.Run(program => Admin(program).ReadAsync(Name, default)).Single().MayBeWorking;
+        bool MayBeWorking() => Cluster.Run(program => Admin(program).ReadAsync(Name, default)).Single().MayBeWorking;
 
         void Pause()
         {
@@ -264,8 +255,8 @@ public sealed partial class ProjectionControlTests
         void Rebuild()
         {
             Halt();
-            _cluster.Run(program => Admin(program).HasDeletedEventsAsync(default)).ShouldBe(stored.Count < last);
-            _cluster.Run(program => program.Store.DeleteAsync("seen"));
+            Cluster.Run(program => Admin(program).HasDeletedEventsAsync(default)).ShouldBe(stored.Count < last);
+            Cluster.Run(program => program.Store.DeleteAsync("seen"));
             view = string.Concat(stored);
             Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
         }
@@ -274,10 +265,10 @@ public sealed partial class ProjectionControlTests
         {
             poison = last + 1;
             Add(1);
-            _cluster.RunFor(TimeSpan.FromSeconds(8));
+            Cluster.RunFor(TimeSpan.FromSeconds(8));
             ShouldBe(HealthStatus.Degraded, $"event {poison} of");
             Operate(admin => admin.SkipAsync(Name, "a", poison, default));
-            _cluster.RunFor(TimeSpan.FromSeconds(3));
+            Cluster.RunFor(TimeSpan.FromSeconds(3));
             poison = 0;
         }
 
@@ -298,78 +289,4 @@ public sealed partial class ProjectionControlTests
             Operate(admin => admin.OrderAsync(Name, null, default));
         }
     });
-
-    private static async Task AppendAsync(ProjectionBatch batch) => batch.Transaction.Put(
-        "seen", $"{(await batch.Store.GetAsync("seen"))?.Value}{string.Concat(batch.Events.Select(found => found.SequenceNr))}");
-
-    private static RecordWrite Record(string id, int first, int count, long ticks = long.MaxValue, int size = 1)
-    {
-        const int Bytes = 4;
-        var write = new RecordWrite(id, first - 1, default);
-        var data = new byte[size];
-        write.Add([.. Enumerable.Range(first, count).Select(next => new StoredEvent(next, ticks, "w", "", [], new(Bytes, "", data)))], 0);
-        return write;
-    }
-
-    private static JournalRouter Route(ProgramContext program) =>
-        new(new(new Dictionary<string, QuorumStore> { ["first"] = program.Store }, _ => program.Store), s_keys);
-
-    private static ProjectionAdmin Admin(ProgramContext program) => new(Route(program));
-
-    private void Run(Action test, int level = FeatureLevel.Current) =>
-        Run(seed => new(CommandSet.Current with { SupportedLevel = level }, nodes: 1, seed), test);
-
-    private void Run(Func<ulong, SimulatedCluster> start, Action test) => SimulatedCluster.Replay(
-        seed: 1, start, cluster =>
-        {
-            _cluster = cluster;
-            cluster.RunUntilConverged();
-            test();
-        });
-
-    private void Start(
-        Func<ProjectionBatch, Task> handle, int batchSize = 32, string? tag = null,
-        Action<QuorumProjectionOptions, QuorumStore>? set = null)
-    {
-        _host = _cluster.StartHost($"h{++_starts}", builder => builder.Services.AddHealthChecks().Services.AddAkka("a", (akka, own) => akka
-            .WithQuorum(own.GetRequiredService<QuorumStore>())
-            .WithQuorumPersistence()
-            .WithQuorumProjection(Name, tag is null ? ProjectionQuery.AllEvents : ProjectionQuery.ByTag(tag), CountAsync, options =>
-            {
-                options.BatchSize = batchSize;
-                options.MaxKeptBytes = 1000;
-                options.MaxBackoff = TimeSpan.FromSeconds(1);
-                set?.Invoke(options, own.GetRequiredService<QuorumStore>());
-            })));
-        _cluster.RunFor(TimeSpan.FromSeconds(8));
-
-        Task CountAsync(ProjectionBatch batch)
-        {
-            _batches.Add(batch.Events.Count);
-            return handle(batch);
-        }
-    }
-
-    private void Operate(Func<ProjectionAdmin, Task> command)
-    {
-        _cluster.Run(program => command(Admin(program)));
-        _cluster.RunFor(TimeSpan.FromSeconds(6));
-    }
-
-    private void Write(params RecordWrite[] records) =>
-        _cluster.Run(program => Task.WhenAll(records.Select(new SlicedWriter(Route(program)).WriteAsync)));
-
-    private void Delete(int to) => _cluster.Run(program => new IdDeleter(Route(program), "a", null).DeleteAsync(to, null, default));
-
-    private string? Read(string key) => _cluster.Run(program => program.Store.GetAsync(key))?.Value.ToString();
-
-    private long Count(char letter) =>
-        _cluster.Run(program => program.Store.RangeAsync(StoreRange.StartingWith(s_keys.Key(letter).Memory))).Count;
-
-    private void ShouldBe(HealthStatus status, string pattern = "")
-    {
-        var report = _host.Run(program => Application.CheckAsync(program.Services, isProjection: true));
-        report.Status.ShouldBe(status, report.Description);
-        report.Description!.ShouldMatch(pattern);
-    }
 }

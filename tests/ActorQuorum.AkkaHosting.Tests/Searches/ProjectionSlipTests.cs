@@ -14,7 +14,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
 
 /// <summary>Slips of developers and operators. None may leave a wrong view that is healthy.</summary>
-public sealed partial class ProjectionControlTests
+public sealed class ProjectionSlipTests : ProjectionRig
 {
     [Theory]
     [InlineData(0)]
@@ -65,7 +65,7 @@ public sealed partial class ProjectionControlTests
         Operate(admin => admin.StopAsync(Name, default));
         Write(Record("a", 1, count: 3));
         Delete(deleted);
-        _cluster.Run(async program =>
+        Cluster.Run(async program =>
         {
             var router = Route(program);
             var snapshots = new SlicedSnapshots(router, 1024, _ => router);
@@ -91,7 +91,7 @@ public sealed partial class ProjectionControlTests
         Start(AppendAsync);
         StopHost();
         var lost = StoreRange.StartingWith(hasOldOffsets ? "akka-projections/view/source" : "akka-projections/");
-        _cluster.Run(program => program.Store.DeleteAsync(lost));
+        Cluster.Run(program => program.Store.DeleteAsync(lost));
         Write(Record("a", 2, count: 1));
         Delete(to: 2);
 
@@ -117,13 +117,13 @@ public sealed partial class ProjectionControlTests
             for (var id = 0; id < ids; id++) Write(Record($"id{id}", 1, count: 1, size: 23_200));
 
             (DeleteAll() is null).ShouldBe(projections == 1);
-            _cluster.RunFor(TimeSpan.FromSeconds(10));
-            _cluster.Run(program => program.Store.PutAsync("lock", ""));
+            Cluster.RunFor(TimeSpan.FromSeconds(10));
+            Cluster.Run(program => program.Store.PutAsync("lock", ""));
             names.Skip(1).ToList().ForEach(name => Operate(admin => admin.RemoveAsync(name, default)));
             DeleteAll().ShouldBeNull();
             (Count('e'), Count('k')).ShouldBe((0, ids));
 
-            Exception? DeleteAll() => _cluster.Run(async program =>
+            Exception? DeleteAll() => Cluster.Run(async program =>
             {
                 var all = Task.WhenAll(
                     Enumerable.Range(0, ids).Select(id => new IdDeleter(Route(program), $"id{id}", null).DeleteAsync(1, null, default)));
@@ -138,7 +138,7 @@ public sealed partial class ProjectionControlTests
         Start(_ => throw new FormatException("secret"));
         ShouldBe(HealthStatus.Degraded, "alice.*secret");
 
-        var values = _cluster.Run(program => program.Store.RangeAsync(StoreRange.All)).Entries
+        var values = Cluster.Run(program => program.Store.RangeAsync(StoreRange.All)).Entries
             .Select(entry => Encoding.Latin1.GetString(entry.Value.Span)).Where(value => value.Contains("It fails")).ToList();
         values.Count.ShouldBe(2);
         values.ShouldAllBe(value => !value.Contains("alice") && !value.Contains("secret"));
@@ -158,11 +158,11 @@ public sealed partial class ProjectionControlTests
             StopHost();
         }
 
-        var backup = Stranger.SaveBackup(_cluster);
-        _cluster.Crash(_cluster.Nodes[0]);
-        _cluster.Successor = _cluster.RestoreBackup(_cluster.Nodes[0], backup);
-        _cluster.Successor.Start();
-        _cluster.RunFor(TimeSpan.FromSeconds(25));
+        var backup = Stranger.SaveBackup(Cluster);
+        Cluster.Crash(Cluster.Nodes[0]);
+        Cluster.Successor = Cluster.RestoreBackup(Cluster.Nodes[0], backup);
+        Cluster.Successor.Start();
+        Cluster.RunFor(TimeSpan.FromSeconds(25));
         Write(Record("a", 2, count: 1));
         Start(AppendAsync, set: (options, _) => options.ContinuesAfterRestore = continues);
         if (isInBackup && !continues)
@@ -183,13 +183,13 @@ public sealed partial class ProjectionControlTests
         Delete(to: 9);
         Start(batch => Task.Delay(TimeSpan.FromSeconds(3), batch.Services.GetRequiredService<TimeProvider>()), batchSize: 1);
 
-        _cluster.Run(program => new IdEraser(Route(program), "a").EraseAsync(waitsForFiles: false, default));
-        _cluster.RunFor(TimeSpan.FromSeconds(1.5));
-        _batches.ShouldNotBeEmpty();
-        _batches.Clear();
-        _cluster.RunFor(TimeSpan.FromSeconds(10));
+        Cluster.Run(program => new IdEraser(Route(program), "a").EraseAsync(waitsForFiles: false, default));
+        Cluster.RunFor(TimeSpan.FromSeconds(1.5));
+        Batches.ShouldNotBeEmpty();
+        Batches.Clear();
+        Cluster.RunFor(TimeSpan.FromSeconds(10));
 
-        _batches.ShouldBeEmpty();
+        Batches.ShouldBeEmpty();
         ShouldBe(HealthStatus.Healthy);
     });
 
@@ -206,8 +206,8 @@ public sealed partial class ProjectionControlTests
 
     private void StopHost()
     {
-        _cluster.Stop(_host);
-        _cluster.RunUntil(() => !_host.IsRunning, "the host has stopped");
+        Cluster.Stop(Host);
+        Cluster.RunUntil(() => !Host.IsRunning, "the host has stopped");
     }
 
     /// <summary>Answers reads with the id of another cluster.</summary>
