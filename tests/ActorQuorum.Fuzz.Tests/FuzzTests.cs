@@ -14,9 +14,9 @@ public sealed class FuzzTests
     [Trait("Kind", "search")]
     [Trait("Length", "long")]
     [MemberData(nameof(Decoders))]
-    public void Inputs_mutated_with_a_fixed_seed_are_decoded_or_rejected(string decoder)
+    public void Inputs_mutated_with_a_fixed_seed_are_decoded_or_rejected(string decoder, int seed = 1)
     {
-        var run = new FuzzRun(AllTargets.List.Single(target => target.Name == decoder), seed: 1);
+        var run = new FuzzRun(AllTargets.List.Single(target => target.Name == decoder), seed);
         run.Execute(Inputs);
         run.Findings.ShouldBeEmpty();
         run.Accepted.ShouldBeGreaterThan(0, "the samples are valid");

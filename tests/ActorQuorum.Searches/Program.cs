@@ -14,8 +14,9 @@ var hasPassed = args switch
     ["changes", var seed, .. { Length: <= 1 } count] =>
         await new ChangeTrial((int)Parse(seed), (int)Parse(count.FirstOrDefault(Changes))).RunAsync(),
     ["serve"] => SearchProcess.Serve(),
-    ["new", var first] =>
-        Run(Search.Runs.SelectMany(runs => Search.ForSeeds(runs.Kind, Parse(first), 1 + (runs.Seeds / StandardSeedsPerNew)))),
+    ["new", var first] => Run(ModelSearches.ForSeed(Parse(first)).Concat(
+        Search.Runs.SelectMany(runs => Search.ForSeeds(runs.Kind, Parse(first), 1 + (runs.Seeds / StandardSeedsPerNew))))),
+    [ModelSearches.Kind, var seed] => Run(ModelSearches.ForSeed(Parse(seed))),
     [var kind, var first, .. { Length: <= 1 } count] when Search.Runs.Any(runs => runs.Kind == kind) =>
         Run(Search.ForSeeds(kind, Parse(first), (int)Parse(count.FirstOrDefault("1")))),
     _ => Explain(),
@@ -26,7 +27,7 @@ static ulong Parse(string text) => ulong.Parse(text, CultureInfo.InvariantCultur
 
 static bool Run(IEnumerable<Search> searches)
 {
-    List<Search> all = [.. searches];
+    List<Search> all = [.. searches.Where(search => search.IsChosen)];
     var failures = Search.RunAll(all, Console.WriteLine);
     failures.ForEach(Console.WriteLine);
     if (failures.Count > 0) Console.WriteLine("to replay one: dotnet run --project tests/ActorQuorum.Searches -- KIND SEED");
@@ -38,6 +39,7 @@ static bool Explain()
 {
     Console.Error.WriteLine($"""
         KIND SEED [COUNT]     runs seeds of one kind: {string.Join(", ", Search.Runs.Select(runs => runs.Kind))}
+        models SEED           runs each comparison with a model on that seed
         new SEED              runs a few seeds of every kind
         reach [FILE]          measures the branches that the standard searches run, or reads them from coverlet's file
         changes SEED [COUNT]  draws changes of the code, {Changes} by default, and runs the standard searches on them

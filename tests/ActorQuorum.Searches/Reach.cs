@@ -22,6 +22,7 @@ internal static class Reach
             "test", program, "--collect", "XPlat Code Coverage", "--results-directory", s_folder, "--test-adapter-path", FindCoverlet(),
             "--logger", "console;verbosity=detailed", "--",
             $"{Settings}.Format=json", $"{Settings}.SingleHit=true", $"{Settings}.Include={string.Join(',', assemblies)}",
+            $"{Settings}.ExcludeByFile={string.Join(',', FindOtherFolders().Select(folder => $"**/{folder}/*.cs"))}",
         ]);
         run.WaitForExit();
         return Report(Directory.GetFiles(s_folder, "coverage.json", SearchOption.AllDirectories).Single()) && run.ExitCode == 0;
@@ -47,6 +48,14 @@ internal static class Reach
         File.WriteAllLines(list, lines.Select(line => $"{line.Key.Path}:{line.Key.Line}: {line.Value} x {line.Key.Text}"));
         Console.WriteLine($"The other branches are in {list}.");
         return isKept;
+    }
+
+    /// <summary>Returns the folders of the measured projects that do not count. They run faster without the tool.</summary>
+    private static IEnumerable<string> FindOtherFolders()
+    {
+        var projects = GuardedCode.Files.Keys.Select(path => Path.Combine(SourceTree.Root, "src", path.Split('/')[1])).Distinct();
+        return projects.SelectMany(project => Directory.EnumerateFiles(project, "*.cs", SearchOption.AllDirectories))
+            .Select(GuardedCode.ToRelative).Except(GuardedCode.Files.Keys).Select(path => path[..path.LastIndexOf('/')]).Distinct();
     }
 
     private static string FindCoverlet() => (string)AppContext.GetData("Coverlet")!;

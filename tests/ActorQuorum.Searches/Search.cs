@@ -14,14 +14,14 @@ using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Searches;
 using ActorQuorum.TestKit.Voting;
 using ActorQuorum.Tests.Searches;
-using Xunit.Sdk;
 
 namespace ActorQuorum.Searches;
 
 /// <summary>One seed of a simulated run, or one comparison with a model on random inputs. It throws if a check fails.</summary>
 internal sealed record Search(string Kind, string Name, Action Run)
 {
-    public const string Models = "models";
+    /// <summary>Ends a run that would never end. A search takes seconds, but CI gives it a low priority.</summary>
+    private static readonly TimeSpan s_maxTime = TimeSpan.FromMinutes(30);
 
     private static readonly TimeSpan s_journalTime = TimeSpan.FromSeconds(15);
 
@@ -53,12 +53,14 @@ internal sealed record Search(string Kind, string Name, Action Run)
     ];
 
     /// <summary>The searches whose reach is measured, and which run on the random changes.</summary>
-    /// <remarks>The variable SEARCH_NAMES can have a pattern, to see what some searches do alone.</remarks>
     public static List<Search> Standard =>
     [
-        .. FindModels().Concat(Runs.SelectMany(runs => ForSeeds(runs.Kind, first: 1, runs.Seeds)))
-            .Where(search => Regex.IsMatch(search.Name, Environment.GetEnvironmentVariable("SEARCH_NAMES") ?? "")),
+        .. ModelSearches.Standard.Concat(Runs.SelectMany(runs => ForSeeds(runs.Kind, first: 1, runs.Seeds)))
+            .Where(search => search.IsChosen),
     ];
+
+    /// <summary>The variable SEARCH_NAMES can have a pattern, to see what some searches do alone.</summary>
+    public bool IsChosen => Regex.IsMatch(Name, Environment.GetEnvironmentVariable("SEARCH_NAMES") ?? "");
 
     public static IEnumerable<Search> ForSeeds(string kind, ulong first, int count) => Enumerable.Range(0, count)
         .Select(number => first + (ulong)number)
@@ -79,6 +81,7 @@ internal sealed record Search(string Kind, string Name, Action Run)
             while (waiting.TryDequeue(out var search))
             {
                 var clock = Stopwatch.StartNew();
+                using var limit = new Timer(_ => Environment.FailFast($"{search.Name} hangs"), null, s_maxTime, s_maxTime);
                 var error = Record.Exception(search.Run);
                 if (error is not null) failures.Enqueue($"{search.Name}: {error}");
                 report($"{search.Name}: {(error is null ? "passed" : "FAILED")} in {clock.Elapsed.TotalSeconds:0.0} s");
@@ -107,22 +110,5 @@ internal sealed record Search(string Kind, string Name, Action Run)
     {
         var outcome = SeedOutcome.Run(HostSearchTests.RunSeed, HostSearchTests.Options, seed, only: null);
         if (outcome.Failure is { } failure) Assert.Fail(failure.Description);
-    }
-
-    /// <summary>Returns the tests that have the trait <c>Kind=search</c>.</summary>
-    private static IEnumerable<Search> FindModels() =>
-        from assembly in (string[])["ActorQuorum.Core.Tests", "ActorQuorum.Tests", "ActorQuorum.Fuzz.Tests"]
-        from type in Assembly.Load(assembly).GetExportedTypes()
-        from method in type.GetMethods()
-        where method.CustomAttributes.Any(trait => trait.ConstructorArguments is [{ Value: "Kind" }, { Value: "search" }])
-        from row in method.GetCustomAttributes<DataAttribute>().SelectMany(data => data.GetData(method)).DefaultIfEmpty([])
-        select new Search(Models, $"{type.Name}.{method.Name}({string.Join(", ", row)})", () => Invoke(method, row));
-
-    private static void Invoke(MethodInfo method, object[] row)
-    {
-        var arguments = method.GetParameters().Zip(row, (parameter, value) => Convert.ChangeType(value, parameter.ParameterType, null));
-        var test = Activator.CreateInstance(method.DeclaringType!);
-        using var disposable = test as IDisposable;
-        (method.Invoke(test, BindingFlags.DoNotWrapExceptions, null, [.. arguments], null) as Task)?.GetAwaiter().GetResult();
     }
 }

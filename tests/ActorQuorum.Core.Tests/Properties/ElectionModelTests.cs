@@ -5,11 +5,12 @@ namespace ActorQuorum.Core.Tests.Properties;
 /// <summary>Schedules seldom give the members very different logs. These elections begin with any logs that Raft permits.</summary>
 public sealed class ElectionModelTests
 {
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void Only_a_log_that_is_up_to_date_wins_and_all_others_then_follow_it()
+    [InlineData(1)]
+    public void Only_a_log_that_is_up_to_date_wins_and_all_others_then_follow_it(int seed)
     {
-        var random = new Random(1);
+        var random = new Random(seed);
         for (var round = 0; round < 300; round++)
         {
             // The leader of each term has continued a part of an earlier log.

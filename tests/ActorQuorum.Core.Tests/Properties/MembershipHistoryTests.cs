@@ -6,11 +6,12 @@ namespace ActorQuorum.Core.Tests.Properties;
 
 public sealed class MembershipHistoryTests
 {
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void The_history_agrees_with_a_replay_of_the_whole_log()
+    [InlineData(1)]
+    public void The_history_agrees_with_a_replay_of_the_whole_log(int seed)
     {
-        var random = new Random(1);
+        var random = new Random(seed);
         for (var round = 0; round < 200; round++)
         {
             var history = new MembershipHistory(new(CoreCluster.View(3)));

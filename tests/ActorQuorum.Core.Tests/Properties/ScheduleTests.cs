@@ -11,34 +11,37 @@ namespace ActorQuorum.Core.Tests.Properties;
 [Trait("Row", "CO-8")]
 public sealed class ScheduleTests
 {
+    private const ulong Seed = 2026;
+
     [Theory]
     [Trait("Kind", "search")]
     [Trait("Length", "long")]
     [InlineData(3, 80, 1800)]
     [InlineData(5, 40, 2500)]
-    public void A_bootstrapped_cluster_keeps_all_guarantees(int members, int schedules, int length) =>
-        Check(() => CoreCluster.Of(members), schedules, length, minElections: schedules);
+    public void A_bootstrapped_cluster_keeps_all_guarantees(int members, int schedules, int length, ulong seed = Seed) =>
+        Check(() => CoreCluster.Of(members), seed, schedules, length, minElections: schedules);
 
     [Theory]
     [Trait("Kind", "search")]
     [InlineData(3, 30, 1500)]
     [InlineData(5, 20, 2000)]
-    public void A_new_cluster_keeps_all_guarantees(int members, int schedules, int length) =>
-        Check(() => CoreCluster.Fresh(members), schedules, length, minElections: 1);
+    public void A_new_cluster_keeps_all_guarantees(int members, int schedules, int length, ulong seed = Seed) =>
+        Check(() => CoreCluster.Fresh(members), seed, schedules, length, minElections: 1);
 
     /// <summary>
     /// The logs diverge as they do just before figure 8 (c). Each message carries one entry, so entries from earlier terms are
     /// replicated without an entry from the leader's own term.
     /// </summary>
-    [Fact]
+    [Theory]
+    [InlineData(Seed)]
     [Trait("Kind", "search")]
     [Trait("Length", "long")]
-    public void A_cluster_that_starts_as_in_figure_8_keeps_all_guarantees() =>
+    public void A_cluster_that_starts_as_in_figure_8_keeps_all_guarantees(ulong seed) =>
         Check(
             () => CoreCluster.Of(
                 5, n => n switch { 1 or 2 => [1, 2], 5 => [1, 3], _ => [1] }, _ => 3,
                 o => o with { AppendSizeBytes = 1, AppendWindow = 2 }),
-            schedules: 40, length: 1500, minElections: 40);
+            seed, schedules: 40, length: 1500, minElections: 40);
 
     /// <summary>Members are added and removed, disks are lost, logs are compacted, and slow members get snapshots.</summary>
     [Theory]
@@ -47,12 +50,12 @@ public sealed class ScheduleTests
     [InlineData(0, 16)]
     [InlineData(3, 16)]
     [Trait("Length", "long")]
-    public void A_cluster_with_changing_members_keeps_all_guarantees(int trailing, int schedules)
+    public void A_cluster_with_changing_members_keeps_all_guarantees(int trailing, int schedules, ulong seed = Seed)
     {
         var (joints, installed) = (0, 0);
         Check(
             () => CoreCluster.Of(3, o => o with { TrailingEntries = trailing, AppendSizeBytes = 200, AppendWindow = 4 }),
-            schedules, length: 3000, minElections: schedules, changesMembers: true, onCompleted: schedule =>
+            seed, schedules, length: 3000, minElections: schedules, changesMembers: true, onCompleted: schedule =>
             {
                 joints += schedule.Invariants.JointConfigurations;
                 installed += schedule.Invariants.InstalledSnapshots;
@@ -62,7 +65,7 @@ public sealed class ScheduleTests
     }
 
     private static void Check(
-        Func<CoreCluster> createCluster, int schedules, int length, int minElections,
+        Func<CoreCluster> createCluster, ulong seed, int schedules, int length, int minElections,
         bool changesMembers = false, Action<Schedule>? onCompleted = null)
     {
         var elections = 0;
@@ -79,7 +82,7 @@ public sealed class ScheduleTests
             schedule.Heal();
             onCompleted?.Invoke(schedule);
         });
-        property.Check(Config.QuickThrowOnFailure.WithMaxTest(schedules).WithReplay(2026, 11));
+        property.Check(Config.QuickThrowOnFailure.WithMaxTest(schedules).WithReplay(seed, 11));
         elections.ShouldBeGreaterThanOrEqualTo(minElections, "schedules without a leader prove little");
         if (minElections > 1)
         {

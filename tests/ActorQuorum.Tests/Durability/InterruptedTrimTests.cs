@@ -11,13 +11,13 @@ public sealed class InterruptedTrimTests
 
     [Theory]
     [Trait("Kind", "search")]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    [InlineData(true, true)]
-    public void The_log_recovers_after_each_deleted_segment(bool hasEarlierCrashes, bool hasResets)
+    [InlineData(true, false, 1)]
+    [InlineData(false, true, 1)]
+    [InlineData(true, true, 1)]
+    public void The_log_recovers_after_each_deleted_segment(bool hasEarlierCrashes, bool hasResets, int firstSeed)
     {
         var recoveries = 0;
-        for (var seed = 1; seed <= 40; seed++)
+        for (var seed = firstSeed; seed < firstSeed + 40; seed++)
         {
             var random = new Random(seed);
             var rig = new LogRig();

@@ -15,12 +15,12 @@ public sealed class IndexModelTests
     [Theory]
     [Trait("Kind", "search")]
     [Trait("Length", "long")]
-    [InlineData(false, 0)]
-    [InlineData(true, 0)]
-    [InlineData(true, 300)]
-    public void Runs_find_count_and_list_what_was_written(bool isInFiles, int prefixBytes)
+    [InlineData(false, 0, 3)]
+    [InlineData(true, 0, 3)]
+    [InlineData(true, 300, 3)]
+    public void Runs_find_count_and_list_what_was_written(bool isInFiles, int prefixBytes, int seed)
     {
-        var (index, random, rig, live) = (new KeyIndex(), new Random(3), IndexRig.Create(), new HashSet<int>());
+        var (index, random, rig, live) = (new KeyIndex(), new Random(seed), IndexRig.Create(), new HashSet<int>());
         for (var run = 0; run < 5; run++)
         {
             for (var i = 0; i < 1500; i++) Change(i % 5 == 0 ? 7 : random.Next(Keys), isDelete: random.Next(4) == 0);

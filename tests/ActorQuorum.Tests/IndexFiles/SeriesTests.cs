@@ -22,11 +22,12 @@ public sealed class SeriesTests
 
     private long Next => _index.History.Revision + 1;
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void A_root_keeps_its_keys_however_late_it_is_first_read()
+    [InlineData(5)]
+    public void A_root_keeps_its_keys_however_late_it_is_first_read(int seed)
     {
-        var random = new Random(5);
+        var random = new Random(seed);
         List<(KeyIndexRoot Root, KeyValuePair<string, long>[] Keys)> views = [];
         for (var round = 0; round < 60; round++)
         {

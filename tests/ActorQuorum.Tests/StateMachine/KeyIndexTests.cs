@@ -183,12 +183,13 @@ public sealed class KeyIndexTests
         Scan(index.Freeze(), [0], [0]).Count.ShouldBe(20_000);
     }
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
     [Trait("Length", "long")]
-    public void A_tree_that_grows_and_shrinks_repeatedly_finds_every_key()
+    [InlineData(7)]
+    public void A_tree_that_grows_and_shrinks_repeatedly_finds_every_key(int seed)
     {
-        var random = new Random(7);
+        var random = new Random(seed);
         var index = new KeyIndex();
         var model = new SortedDictionary<byte[], long>(Keys.Order);
         var revision = 1L;

@@ -20,12 +20,13 @@ public sealed class WatchTests
 
     public WatchTests() => _store.Watches.Run = _scheduled.Enqueue;
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
     [Trait("Length", "long")]
-    public void Every_change_is_read_once_and_in_order()
+    [InlineData(1)]
+    public void Every_change_is_read_once_and_in_order(int firstSeed)
     {
-        for (var seed = 1; seed <= 300; seed++) new RandomRun(seed).Execute();
+        for (var seed = firstSeed; seed < firstSeed + 300; seed++) new RandomRun(seed).Execute();
     }
 
     [Fact]

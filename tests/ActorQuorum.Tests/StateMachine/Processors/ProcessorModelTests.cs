@@ -43,13 +43,14 @@ public sealed class ProcessorModelTests
     }
 
     /// <summary>The leader evaluates a round of commands on a draft. The others adopt or compare each outcome on theirs.</summary>
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void Drafts_give_the_writes_and_revisions_of_the_store()
+    [InlineData(1)]
+    public void Drafts_give_the_writes_and_revisions_of_the_store(int seed)
     {
         var processors = new ProcessorSet([KeyValuePair.Create<string, ProcessorHandler>("script", RunWithRevision)]);
         var store = new KeyValueStore(processors: processors);
-        var random = new Random(1);
+        var random = new Random(seed);
         for (var round = 0; round < 100; round++)
         {
             var leader = new ProcessorDraft(store.View.Index, store.Revision, processors);
