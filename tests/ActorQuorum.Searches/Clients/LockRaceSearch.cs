@@ -118,7 +118,7 @@ internal sealed class LockRaceSearch(Random random, QuorumStore store, string na
     {
         var lease = random.Pick(leases);
         var (suffix, hasLease) = random.Pick(
-            ("data", true), ("", true), ("1", true), ("0", false), ("0123456789abcdef", false),
+            ("data", true), ("", true), ("1", true), ("0", false), ("0123456789abcdef", false), ("-1", true),
             ($"{lease:x}-", true), ($"{lease:x}-x", true),
             ($"b/{lease:x}", true), ("dataofthelock16x", true), ("0123456789abcdef0", true), ($"{lease:x}-{new string('1', 33)}", true));
         if (_foreignKeys.Add($"{name}/{suffix}")) await store.PutAsync($"{name}/{suffix}", "", hasLease ? lease : 0);
@@ -132,7 +132,7 @@ internal sealed class LockRaceSearch(Random random, QuorumStore store, string na
         var places = random.Next(1, 4);
         var rival = random.Pick<Rival>(
             new(lease < 0 ? $"-{-lease:x}" : $"{lease:x}"), new($"{lease}"), new($"{number:x15}"),
-            new($"{lease:x}-{number:x}", Places: int.MaxValue),
+            new($"{lease:x}-{number:x}", Places: int.MaxValue), new($"{number:x14}-1{number:x16}"),
             new($"{lease:x}-8{places:x7}{number:x8}", places), new($"{lease:x}-0{number:x}", IsReader: true));
         if (_foreignKeys.Add($"{name}/{rival.Key}")) await JoinAsync(rival with { Key = $"{name}/{rival.Key}", Lease = lease });
     }

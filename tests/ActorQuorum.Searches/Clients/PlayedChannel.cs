@@ -51,7 +51,8 @@ internal sealed class PlayedChannel(List<PlayedNode> nodes, MarkSource marks) : 
         Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException();
 
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
-        Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException();
+        Method<TRequest, TResponse> method, string? host, CallOptions options) =>
+        (AsyncDuplexStreamingCall<TRequest, TResponse>)(object)new PlayedStream(nodes[_connection % nodes.Count]).Open();
 
     private async Task<T> AnswerAsync<T>(PlayedCall call, TimeSpan timeout)
     {

@@ -36,6 +36,8 @@ internal sealed class PlayedClient : IDisposable
 
     public string[]? Settings { get; set; }
 
+    public int SettingsReads { get; private set; }
+
     public List<PlayedChannel> Channels { get; } = [];
 
     public Session Session { get; }
@@ -100,7 +102,11 @@ internal sealed class PlayedClient : IDisposable
         }
     }
 
-    private QuorumClientOptions? ReadOptions() => Settings is null ? null : new() { Endpoints = Settings };
+    private QuorumClientOptions? ReadOptions()
+    {
+        SettingsReads++;
+        return Settings is null ? null : new() { Endpoints = Settings };
+    }
 
     private Endpoint Open(string address) => new(address, _login, channels: (_, _, marks) =>
     {

@@ -18,6 +18,8 @@ internal sealed class PlayedCluster(ulong id)
 
     public uint Level { get; set; } = 10;
 
+    public ulong Term { get; set; } = 1;
+
     public ulong Leader { get; set; } = 1;
 
     /// <summary>Sessions that began earlier have expired. Zero if there are no sessions, and null if the method is missing.</summary>

@@ -31,6 +31,11 @@ internal sealed class PlayedNode(PlayedCluster cluster, ulong id)
     /// <summary>The callers' requests that have arrived. Probes do not count.</summary>
     public int Requests { get; set; }
 
+    /// <summary>The method of each call that has begun.</summary>
+    public List<string> Methods { get; } = [];
+
+    public Func<PlayedCall, Task>? BeforeAsync { get; set; }
+
     public static RpcException NotConnected(bool isTlsError = false) =>
         new(new(StatusCode.Unavailable, "no connection", new NotConnectedException("no connection", cause: null, isTlsError)));
 
@@ -42,15 +47,19 @@ internal sealed class PlayedNode(PlayedCluster cluster, ulong id)
 
     public static RpcException Reset() => new(new(StatusCode.Unavailable, "reset", new IOException("reset")));
 
+    public int Count(string method) => Methods.Count(next => next == method);
+
     public async Task<object> AnswerAsync(PlayedCall call, string? mark)
     {
+        Methods.Add(call.Method);
         await PassAsync(Condition == NodeCondition.Slow ? 1.3 : 0.002, call.Ended);
         if (Condition is NodeCondition.Down or NodeCondition.WrongTls) throw NotConnected(Condition == NodeCondition.WrongTls);
         if (!call.Request.IsEmpty) Requests++;
+        if (BeforeAsync is not null) await BeforeAsync(call);
         if (Condition == NodeCondition.Hung) await call.HangAsync();
         if (Cluster.Founding != 0 && ClusterMark.TryParse(mark, out var wanted) && wanted.Id != Cluster.Id)
             throw new RpcException(new(StatusCode.Unavailable, EtcdErrors.OtherCluster));
-        var header = new ResponseHeader { ClusterId = Cluster.Id, MemberId = id, RaftTerm = 1 };
+        var header = new ResponseHeader { ClusterId = Cluster.Id, MemberId = id, RaftTerm = Cluster.Term };
         return call.Method switch
         {
             nameof(EtcdMethods.Status) => GetStatus(header),

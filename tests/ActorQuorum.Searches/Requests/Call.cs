@@ -9,6 +9,8 @@ internal class Call : IReplyTo
 {
     public const string Read = "read";
 
+    private string _message = "";
+
     public Call(RequestKind kind, ReadOnlyMemory<byte> payload, int timeoutSeconds = 600) =>
         Request = new(kind, Consistency.Linearizable, payload, TimeSpan.FromSeconds(timeoutSeconds), this);
 
@@ -27,7 +29,13 @@ internal class Call : IReplyTo
 
     public void AnswerFrom(KeyValueView view) => End(Read);
 
-    public void Fail(QuorumError error, string message) => End(error);
+    public void Fail(QuorumError error, string message)
+    {
+        _message = message;
+        End(error);
+    }
+
+    public bool Mentions(string text) => _message.Contains(text, StringComparison.Ordinal);
 
     public void Receive(ForwardReply reply)
     {

@@ -48,9 +48,12 @@ internal static class ConfirmationSearch
             Assert.Equal(renews && isOnTime && id > 0 && ids.Count >= ManyLeases, read.CanWait);
 
             // A renewal does not wait for earlier commands.
+            var keepAlives = rig.Node.Tally.KeepAlives;
             rig.Confirm(read.RequestId, rig.Applied + 1);
             Assert.Equal(renews && id > 0, call.Outcome is not null);
-            rig.Pending.Cancel(call.Request);
+            rig.Publish(rig.Applied + 1);
+            rig.Flush();
+            Assert.Equal((keepAlives + (renews ? 1 : 0), 0), (rig.Node.Tally.KeepAlives, rig.Pending.Count));
         }
     }
 
@@ -68,6 +71,9 @@ internal static class ConfirmationSearch
             follower.Elect(s_peer, term);
             follower.Node.View.Core = follower.Node.View.Core with { CanWitness = canWitness };
             follower.Node.Revisions.Record(index: 1, differs ? 6 : 5);
+            follower.Router.Accept(new Call(RequestKind.Command, StoredText.Put("key", "value")).Request);
+            Assert.True(Take<Forward>(follower) is { AnswersItself: true, Term: 0 });
+
             var call = new Call(RequestKind.Query, StoredText.Get("key"));
             follower.Router.Accept(call.Request);
             leader.Router.Accept(s_peer, Take<Forward>(follower));

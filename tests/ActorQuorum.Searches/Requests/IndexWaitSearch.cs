@@ -7,6 +7,8 @@ namespace ActorQuorum.Searches.Requests;
 /// <summary>A wait for an index ends once, when that index is reached, and never with the result of another command.</summary>
 internal static class IndexWaitSearch
 {
+    private const int MaxReads = 1 << 20;
+
     [SearchKind("indexwaits", seeds: 4)]
     public static void Run(ulong seed)
     {
@@ -18,9 +20,18 @@ internal static class IndexWaitSearch
         var expected = log.OrderBy(_ => random.Next()).SelectMany(slot => AddWaits(random, waiters, slot)).ToLookup(wait => wait.Index);
         foreach (var (entry, isInSnapshot, result, outcomes) in log)
         {
+            var commands = expected[entry.Index].Where(wait => wait.Result is not null || wait.End != WaitEnd.Applied).ToList();
+            if (commands.TrueForAll(wait => wait.Result is not null)) waiters.IsOwn(entry).ShouldBe(commands.Count > 0);
             if (!isInSnapshot) waiters.EndCommands(entry, result, outcomes);
             waiters.TakeEnded(entry.Index).ToList().ShouldBe(expected[entry.Index], ignoreOrder: true);
         }
+
+        // A node that has stopped applying keeps a limited number of reads, but all waits of its duties.
+        if (seed % 4 != 0) return;
+
+        for (var left = MaxReads + random.Next(1, 100); left > 0; left--) waiters.AddRead(left, long.MaxValue);
+        waiters.AddRead(-1, long.MaxValue);
+        waiters.ReadCount.ShouldBe(MaxReads + 1);
 
         CommandResult DrawResult() => new(0, null, random.Next(), default);
     }

@@ -5,6 +5,7 @@ using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Actors;
@@ -24,6 +25,7 @@ internal sealed class NodeEventSearch
     private readonly RecordedPeers _peers = new();
     private readonly RequestInbox _inbox = new();
     private readonly PendingRequests _pending;
+    private readonly Replica _node;
 
     private NodeEventSearch(Random random)
     {
@@ -32,6 +34,7 @@ internal sealed class NodeEventSearch
         node.Store.RaiseLevel(1, FeatureLevel.Current);
         node.View.State = node.Store.Publish(1, 1);
         node.View.Core = new(Role.Follower, 1, s_leader, 1, 1, true);
+        _node = node;
         _pending = new(node);
         _rig.Context.Node = _rig.Context.Start("node", () => new NodeActor(_rig.Context, node, _pending));
         Tell(new ElectionTurn([], [], [], node.View.Core));
@@ -61,6 +64,9 @@ internal sealed class NodeEventSearch
         _inbox.Add(abandoned.Request);
         Tell(new RequestCancelled(abandoned.Request));
         var forward = ExpectForward(_inbox);
+        var inspection = new Inspection(_rig.Context, _node, _ => { });
+        Tell(inspection);
+        Assert.Contains(inspection, _rig.Election);
         while (_random.OneIn(2)) forward = Repeat(forward);
 
         var reply = new ForwardReply(forward.RequestId, s_success, null, null);
@@ -83,6 +89,7 @@ internal sealed class NodeEventSearch
         _rig.Election.Clear();
         Tell(new PeerLost(s_leader));
         Assert.Contains(new Unreachable(s_leader), _rig.Election);
-        return ExpectForward(_random.Pick<object>(NodeTick.Instance, new StateApplied(null, [])));
+        return ExpectForward(_random.Pick<object>(
+            NodeTick.Instance, new StateApplied(null, []), new FromPeer(s_leader, WritePace.Unlimited)));
     }
 }

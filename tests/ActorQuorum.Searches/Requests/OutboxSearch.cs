@@ -69,6 +69,17 @@ internal sealed class OutboxSearch(Random random)
     private void Forward()
     {
         var forward = new Forward(1, RequestKind.Command, s_bytes.AsMemory(0, random.Next(40_000)), TimeSpan.FromSeconds(1));
+        _peers.IsUp = false;
+        Assert.False(Outbox.Send(new(2), forward));
+        _peers.IsUp = true;
+
+        // The sender learns at once of a large request that cannot be sent, and at the end of the turn of a small one.
+        _peers.IsFull = true;
+        var isSmall = forward.Payload.Length <= MemoryBudget.SmallBytes;
+        Assert.Equal(isSmall, Outbox.Send(new(2), forward));
+        Assert.Equal(isSmall ? 1 : 0, Outbox.Flush().Count);
+        _peers.IsFull = false;
+
         var isBackedUp = false;
         foreach (var queuedBytes in random.Few(5, () => random.Next(16 << 20)).Concat([0, 0]))
         {

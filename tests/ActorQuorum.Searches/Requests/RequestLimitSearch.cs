@@ -102,7 +102,11 @@ internal static class RequestLimitSearch
                 var result = random.Pick(s_success, s_success with { Payload = new byte[1] }, Refusal.NoSuchLease.At(1));
                 rig.End(new(oldest.Id, WaitEnd.Applied, id, result));
                 var replies = Take<ForwardReply>(rig);
-                if (oldest.Forward.AnswersItself && result == s_success) continue;
+                if (oldest.Forward.AnswersItself && result == s_success)
+                {
+                    Assert.Empty(replies);
+                    continue;
+                }
                 Assert.Equal(new(oldest.Forward.RequestId, result, null, null) { AppliedIndex = id }, Assert.Single(replies));
             }
         }

@@ -4,6 +4,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Operations;
@@ -130,8 +131,19 @@ internal sealed class RoundSearch
         Assert.Equal(0, _pending.Count);
     }
 
+    /// <summary>On a real node, the actor postpones some messages until its loop has ended a pass.</summary>
+    private void RunOnLoop()
+    {
+        List<Exception> errors = [];
+        EventLoop.Lend();
+        new EventLoop(_rig.Context.Time, errors.Add).Execute(new Akka.Dispatch.ActionRunnable(() => _rig.Advance(TimeSpan.Zero)));
+        EventLoop.EndLending();
+        Assert.Empty(errors);
+    }
+
     private void Collect()
     {
+        if (_random.OneIn(2)) RunOnLoop();
         _rig.Advance(TimeSpan.Zero);
         Assert.Equal(0, _inbox.Count);
         var proposals = _rig.Election.SelectMany(message => (message as ElectionWork)?.Messages ?? [message]).OfType<Propose>();

@@ -1,10 +1,13 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Routing;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Duties;
+using ActorQuorum.Duties.Admission;
 using ActorQuorum.Duties.Leases;
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
@@ -20,6 +23,7 @@ internal sealed class RouterRig : IDuty
     private readonly IndexWaiters _waiters = new();
     private readonly List<object> _work = [];
     private readonly DutyContext _duty;
+    private readonly WriteAdmission _admission;
 
     public RouterRig(int level, NodeOptions? options = null, MemoryBudget? memory = null)
     {
@@ -27,7 +31,8 @@ internal sealed class RouterRig : IDuty
         if (level > FeatureLevel.Initial) Node.Store.RaiseLevel(1, level);
         Pending = new(Node);
         _duty = new(Node, () => Now, work => (work is AwaitIndexes ? _actors.Storage : _work).Add(work));
-        Leases = new(_duty, () => HasRoom, new(_duty));
+        _admission = new(_duty);
+        Leases = new(_duty, () => HasRoom, _admission);
         Router = new(_actors.Context, Node, Pending, [this, Leases], Leases, _work);
 
         // No command waits for a round.
@@ -67,6 +72,14 @@ internal sealed class RouterRig : IDuty
         Node.View.Core = new(leader == Node.Self ? Role.Leader : Role.Follower, term, leader, lastIndex, 0, true);
         if (_duty.Update(Node.View.Core)) Leases.Handle(new Elected());
         Router.OnElectionTurn(new([], [], [], Node.View.Core));
+    }
+
+    /// <summary>The only other voter asks the leader to slow down.</summary>
+    public void ReportPace(WritePace pace)
+    {
+        Peers.Level = FeatureLevel.Current;
+        _duty.Membership = new([new Voter(Node.Self, 1), new Voter(new(2), 1)]);
+        _admission.Handle(new FromPeer(new(2), pace));
     }
 
     public void Refuse(long id, bool isOverloaded = false)
