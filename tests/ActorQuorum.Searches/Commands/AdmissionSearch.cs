@@ -61,6 +61,8 @@ internal sealed class AdmissionSearch(Random random)
         var lease = random.Pick(0, 0, 1);
         var put = StoredText.Put(key, new('v', valueBytes), lease);
         PutBatch.CanContain(put).ShouldBe(key == "a" && valueBytes < 2000 && lease == 0);
+        PutBatch.CanContain(WriteEnvelope.AddKey(put.Span, [1])).ShouldBeFalse("a batch does not remember idempotency keys");
+        PutBatch.CanContain(StoredText.Delete(key)).ShouldBeFalse();
         var puts = random.Few(5, () => put);
         (PutBatch.CountIn(put), PutBatch.CountIn(PutBatch.Encode(puts, next => next))).ShouldBe((1, puts.Length));
     }

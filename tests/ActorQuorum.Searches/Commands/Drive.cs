@@ -77,6 +77,15 @@ internal static class Drive
         return read();
     }
 
+    /// <summary>A step is about a key or a block. The node uses this count to move long reads off the shared threads.</summary>
+    public static long CountSteps(Action read)
+    {
+        var spent = 0L;
+        using var meter = ReadMeter.Begin(0, steps => spent = steps);
+        read();
+        return spent;
+    }
+
     public static void Install(this KeyValueStore store, KeyValueStore leader)
     {
         var restore = store.BeginRestore(store.View);

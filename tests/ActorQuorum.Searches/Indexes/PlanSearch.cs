@@ -51,7 +51,30 @@ internal sealed class PlanSearch(Random random, ValueStore store)
         else if (!_layers.Any(IsIntact)) planner.LacksRoom().ShouldBeFalse();
         CheckRoutine(planner.ChooseRoutine(), isBehind);
         CheckSweep(planner.ChooseSweep(out var isFinal), isFinal);
-        if (planner.ChooseAtRest() is not { } resting) return;
+        CheckSweepOfGarbage(index with { Sizes = default });
+        CheckRest(planner.ChooseAtRest(), layers);
+    }
+
+    /// <summary>If nothing remains, one step needs no room. A full disk must then not wait for other merges.</summary>
+    private void CheckSweepOfGarbage(KeyIndexRoot emptied)
+    {
+        new MergePlanner(emptied, store).ChooseSweep(out var isFinal);
+        if (_layers.All(IsIntact)) isFinal.ShouldBe(_layers.Count <= 2 || emptied.Older.CursorBytes <= 4 * MemoryBytes);
+    }
+
+    private void CheckRest(MergeChoice? choice, RunSet layers)
+    {
+        if (choice is not { } resting)
+        {
+            for (var at = 0; _isBounded && _layers.Count > 3 && at < _layers.Count - 1; at++)
+            {
+                if (_layers[at] is FileRun newer && _layers[at + 1] is FileRun older && newer.UsedBytes >= older.UsedBytes)
+                    (4 * newer.UsedBytes <= layers.UsedBytes && MayBegin(new(at, 2))).ShouldBeFalse("small runs slow the reads");
+            }
+
+            return;
+        }
+
         (_isBounded && _layers.Count > 3 && resting.Count > 1 && MayBegin(resting)).ShouldBeTrue();
         Take(resting).All.All(layer => layer is FileRun run && 4 * run.UsedBytes <= layers.UsedBytes).ShouldBeTrue();
     }
@@ -63,7 +86,7 @@ internal sealed class PlanSearch(Random random, ValueStore store)
         {
             (chosen.Continues ? resumable.Contains(chosen) : MayBegin(chosen)).ShouldBeTrue();
             if (chosen.Count == 1) (_isBounded && IsOutdated(_layers[chosen.First])).ShouldBeTrue();
-            else if (!chosen.Continues) _unfinished.Count.ShouldBeLessThan(3);
+            else if (!chosen.Continues) CheckNewMerge(chosen);
             return;
         }
 
@@ -77,6 +100,16 @@ internal sealed class PlanSearch(Random random, ValueStore store)
         }
     }
 
+    /// <summary>While the layers are few, a run is rewritten only together with much more new data.</summary>
+    private void CheckNewMerge(MergeChoice chosen)
+    {
+        _unfinished.Count.ShouldBeLessThan(3);
+        chosen.Count.ShouldBeLessThanOrEqualTo(12);
+        if (_layers.Count >= (Take(new(0, _layers.Count)).CursorBytes > 4 * MemoryBytes ? 6 : 18) || Take(chosen).HasRemovals) return;
+        var sizes = Take(chosen).All.Select(layer => Math.Max(MemoryBytes / 64, layer.Bytes.Keys)).ToList();
+        sizes.Sum().ShouldBeGreaterThan(3 * sizes[^1]);
+    }
+
     private void CheckSweep(MergeChoice? sweep, bool isFinal)
     {
         sweep.HasValue.ShouldBe(MayRewrite(new(_layers.Count - 1, 1)));
@@ -85,6 +118,13 @@ internal sealed class PlanSearch(Random random, ValueStore store)
         (chosen.Continues ? _unfinished.Contains(chosen) : Fits(chosen)).ShouldBeTrue();
         if (isFinal) (chosen.End, chosen.First > 0 && MayRewrite(new(chosen.First - 1, chosen.Count + 1))).ShouldBe((_layers.Count, false));
         else chosen.Count.ShouldBeGreaterThan(1, "a sweep must make progress");
+        if (!MayRewrite(new(0, _layers.Count))) return;
+        isFinal.ShouldBe(Fits(new(0, _layers.Count)));
+        if (isFinal) return;
+        chosen.Continues.ShouldBe(_unfinished.Count > 0, "each unfinished merge holds room");
+        var hasNewerPair = _layers.Zip(_layers.Skip(1).SkipLast(1)).Any(pair => pair is (FileRun, FileRun));
+        if (chosen.Continues || !hasNewerPair) return;
+        (chosen.End < _layers.Count && !Take(chosen).HasRemovals).ShouldBeTrue("only the last merge may rewrite the oldest run");
     }
 
     private RunSet Take(MergeChoice choice) => new([.. _layers.GetRange(choice.First, choice.Count)]);

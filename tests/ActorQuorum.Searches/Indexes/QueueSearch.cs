@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform.Turns;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
@@ -10,6 +9,7 @@ using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.Searches;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
+using static ActorQuorum.Searches.Commands.Drive;
 
 namespace ActorQuorum.Searches.Indexes;
 
@@ -34,15 +34,6 @@ internal sealed class QueueSearch(Random random, bool hasFiles)
     public static void Run(ulong seed) => new QueueSearch(new((int)seed), hasFiles: seed % 3 != 0).Explore();
 
     private static string GetKey(int number) => $"q{number:0000}";
-
-    /// <summary>A step is about a key or a block. The node uses this count to move long reads off the shared threads.</summary>
-    private static long CountSteps(Action read)
-    {
-        var spent = 0L;
-        using var meter = ReadMeter.Begin(0, steps => spent = steps);
-        read();
-        return spent;
-    }
 
     private static int CountNodes(IndexNode node) =>
         node is IndexBranch branch ? 1 + branch.Children.ToArray().Sum(child => CountNodes(child.Node)) : 1;
