@@ -1,4 +1,6 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Views;
@@ -63,10 +65,13 @@ internal sealed class ComparedStore : ISnapshotSink, ISnapshotSource
 
     private string Apply(long index, byte[] command)
     {
-        if (_store.Commands.GetLevel(command) > _store.Level) return "too new";
+        // An older leader does not know the flags of a newer append, and puts it into the log.
+        var level = _store.Commands.GetLevel(command);
+        var isAppend = Command.TryDecode(command, out var kind, out _) && kind == CommandKind.Append;
+        if ((isAppend ? FeatureLevel.Appends : level) > _store.Level) return "too new";
         var refusal = _store.Commands.Validate(command, out var processor);
         if (processor is not null) return processor;
-        return $"{refusal?.Error} {CommandGrowth.GetMaxBytes(command)} {Describe(_store.Apply(index, command))}";
+        return $"{level} {refusal?.Error} {CommandGrowth.GetMaxBytes(command)} {Describe(_store.Apply(index, command))}";
     }
 
     private ulong? Scan()

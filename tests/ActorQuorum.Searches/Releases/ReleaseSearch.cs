@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.EndToEnd.Tests.Releases;
 using ActorQuorum.Platform;
+using ActorQuorum.Searches.Appends;
 using ActorQuorum.StateMachine;
 using ActorQuorum.Tests.Searches;
 
@@ -21,6 +22,27 @@ internal sealed class ReleaseSearch(int seed)
 
     [SearchKind("oddcommands", seeds: 3)]
     public static void RunOdd(ulong seed) => new ReleaseSearch((int)seed).SendOddCommands();
+
+    [SearchKind("journalsteps", seeds: 6)]
+    public static void RunJournalSteps(ulong seed)
+    {
+        var random = new Random((int)seed);
+        var maps = JournalSteps.CreateMaps();
+        for (var life = 0; life < 100; life++) new ReleaseSearch(random.Next()).SendJournalSteps(new(random, maps));
+    }
+
+    private void SendJournalSteps(JournalLog log)
+    {
+        var firstLevel = _random.OneIn(3) ? _random.Next(FeatureLevel.Appends, Release.Last.Level) : Release.Last.Level;
+        foreach (var (level, command) in log.Draw(firstLevel, Release.Last.Level))
+        {
+            Compare("raise", level);
+            Send(1, command.ToArray());
+        }
+
+        Compare("digest");
+        Compare("save");
+    }
 
     private void SendOddCommands()
     {
