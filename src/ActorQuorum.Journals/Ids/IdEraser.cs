@@ -64,13 +64,14 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// <summary>If the map changes, both are repeated, because the id may have begun again and saved a snapshot.</summary>
     private async Task<List<JournalPart>> EraseBothAsync(JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
     {
-        if (Snapshots is not { } store) return await EraseAsync(view, searchesIndexes, cancellationToken).AnyContext();
-        await BeginAsync(view, cancellationToken).AnyContext();
+        // Mark only once. A second mark could hit a new life, whose snapshots would then stay.
+        var marked = await BeginAsync(view, cancellationToken).AnyContext();
+        if (Snapshots is not { } store) return await EraseAsync(view, marked, searchesIndexes, cancellationToken).AnyContext();
         var eraser = new IdEraser(store, persistenceId);
-        var parts = await store.RunAsync(own => eraser.EraseAsync(own, searchesIndexes: false, cancellationToken), cancellationToken)
+        var parts = await store.RunAsync(own => eraser.EraseBothAsync(own, searchesIndexes: false, cancellationToken), cancellationToken)
             .AnyContext();
         _snapshots += eraser._snapshots;
-        return [.. await EraseAsync(view, searchesIndexes, cancellationToken).AnyContext(), .. parts];
+        return [.. await EraseAsync(view, marked, searchesIndexes, cancellationToken).AnyContext(), .. parts];
     }
 
     /// <summary>Marks the records, the owner's first. Returns the clusters that are marked.</summary>
@@ -87,9 +88,9 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     }
 
     /// <summary>The oldest cluster goes first, so that the owner's mark covers all steps.</summary>
-    private async Task<List<JournalPart>> EraseAsync(JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
+    private async Task<List<JournalPart>> EraseAsync(
+        JournalView view, HashSet<JournalPart> marked, bool searchesIndexes, CancellationToken cancellationToken)
     {
-        var marked = await BeginAsync(view, cancellationToken).AnyContext();
         if (EraseElsewhereAsync is { } erase) await erase().AnyContext();
         var chain = view.GetChain(_id).Reverse().ToList();
         foreach (var part in chain) await EraseAsync(part, marked.Contains(part), searchesIndexes, cancellationToken).AnyContext();
