@@ -27,6 +27,7 @@ internal sealed class ReplacementSearch(Random random)
         IsEmptied,
         IsAnotherCopy,
         IsOverwritten,
+        IsSwapped,
     }
 
     private string Other => _name == "first" ? "second" : "first";
@@ -57,6 +58,7 @@ internal sealed class ReplacementSearch(Random random)
         _site.Restore(Address, random.Pick(backup, former.SaveBackup()));
         if (_original == Original.IsDown) _site.Stopped.Add(_name);
         if (_original == Original.IsEmptied) _site.Clusters.Remove(_name);
+        if (_original == Original.IsSwapped) _site.Clusters[_name] = _site[Other];
         if (_original == Original.IsAnotherCopy) _site.Restore(_name, backup);
         (await JournalSite.SucceedsAsync(Connect([(_name, Address), (Other, Other)]).StartAsync(ids[0]))).ShouldBeFalse();
         if (_original != Original.Serves) await RequireNoSaveAsync(saver, ids[0]);

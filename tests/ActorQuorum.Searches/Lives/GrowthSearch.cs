@@ -89,6 +89,30 @@ internal sealed class GrowthSearch(Random random)
         (shares.Max() - shares.Min()).ShouldBeLessThanOrEqualTo(1);
         shares.Count.ShouldBe(before.Count(status => status.Slices > 0) + (relieves is null ? 1 : 0));
         if (random.OneIn(3)) await SurveySilentAsync();
+        await RequireSettledAsync();
+        if (random.OneIn(3)) await AcceptStrangerAsync(name);
+    }
+
+    /// <summary>All clusters have the last map and all records. So a further settlement has nothing to do.</summary>
+    private async Task RequireSettledAsync()
+    {
+        _names.Select(name => _site[name].Get(_site.Keys[0].Map)!.Value).Distinct().Count().ShouldBe(1);
+        var before = _site.Revisions;
+        await _site.Connect().SettleAsync();
+        _site.Revisions.ShouldBe(before);
+    }
+
+    /// <summary>A cluster with other data can replace none, and the attempt must not outdate the original.</summary>
+    private async Task AcceptStrangerAsync(string name)
+    {
+        _site.Clusters.Remove(name, out var original);
+        _site[name].Put(_site.Keys[0].LastWrite, []);
+        var before = _site.Revisions;
+        (await JournalSite.SucceedsAsync(Grow().AcceptAsync(name, null, default))).ShouldBeFalse();
+        (await JournalSeparation.TrySeparateAsync(_site.Open(name), _site.Keys[0], new Dictionary<string, string>(), "backup", default))
+            .ShouldBeTrue();
+        _site.Revisions.ShouldBe(before);
+        _site.Clusters[name] = original!;
     }
 
     private async Task WaitForSettlementAsync(JournalRouter router, string name)

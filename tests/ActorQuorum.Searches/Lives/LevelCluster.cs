@@ -6,6 +6,7 @@ using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Operations;
+using Google.Protobuf;
 
 namespace ActorQuorum.Searches.Lives;
 
@@ -47,6 +48,26 @@ internal sealed class LevelCluster(ulong raftId)
             copy.Apply(SkipCommand.Encode(new(Target: (long)id << 20, Fallback: 2)));
             return copy.Raise(Level);
         };
+    }
+
+    /// <summary>Returns the same cluster, for a search that tries several futures.</summary>
+    public LevelCluster Copy()
+    {
+        var copy = new LevelCluster(raftId);
+        foreach (var step in _history) step(copy);
+        return copy;
+    }
+
+    public void Put(ByteString key, ReadOnlySpan<byte> value) =>
+        Apply(Command.Encode(CommandKind.Put, new PutRequest { Key = key, Value = ByteString.CopyFrom(value) })).IsSuccess.ShouldBeTrue();
+
+    public void Delete(KeyInterval keys) =>
+        Apply(Command.Encode(CommandKind.DeleteRange, Txn.Delete(keys).RequestDeleteRange)).IsSuccess.ShouldBeTrue();
+
+    public KeyValue? Get(ByteString key)
+    {
+        var request = new RangeRequest { Key = key, Revision = ShareGuard.MappedRevision };
+        return RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, request)).Payload.Span).Kvs.FirstOrDefault();
     }
 
     public void SkipRevisions(int count) => Apply(SkipCommand.Encode(new(Target: Revision + count, Fallback: 2)));

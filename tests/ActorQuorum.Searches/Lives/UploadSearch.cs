@@ -87,7 +87,7 @@ internal sealed class UploadSearch(Random random)
     private async Task DamageAsync()
     {
         if (_site.List("c") is not [_, ..] chunks) return;
-        await _site.DamageAsync(random.Pick(chunks));
+        _site["first"].Put(random.Pick(chunks).Key, new byte[random.Pick(1, 49, 1000)]);
         (await Record.ExceptionAsync(() => _site.RecoverAsync(Id))).ShouldBeOfType<InvalidDataException>();
         (await _site.Connect().ExportAsync()).HasProblems.ShouldBeTrue();
         await SaveAsync();
