@@ -22,6 +22,7 @@ internal sealed class FollowerSearch
     private readonly ClusterMember _recorded;
     private readonly Dictionary<MemberId, long> _answeredAt = [];
     private long _heardAt = -ElectionTime;
+    private long _probedAt = -ElectionTime;
     private long _quietSince;
     private long _checkedTerm;
     private long? _outdatedSince;
@@ -84,7 +85,8 @@ internal sealed class FollowerSearch
                 break;
             case 12 when _installing is { } snapshot:
                 _installing = null;
-                _node.Turn(new SnapshotInstalled(snapshot));
+                var sent = _node.Turn(new SnapshotInstalled(snapshot)).Messages;
+                Assert.Equal(!Core.Leader.IsNone, sent.OfType<AppendEntriesReply>().Any(reply => reply.MatchIndex >= snapshot.Index));
                 Assert.True(Has(snapshot.Index, snapshot.Term) && Math.Min(Core.CommitIndex, Core.AppliedIndex) >= snapshot.Index);
                 break;
             default:
@@ -128,7 +130,8 @@ internal sealed class FollowerSearch
         };
         var (isForeign, isStale, continues) = (Core.CanVote && beat.Founding == 7, term < Core.Term, HasLeader && term == Core.Term);
         Assert.Equal(isForeign, Core.IsFromOtherCluster(beat));
-        var reply = Send(beat).OfType<HeartbeatReply>().SingleOrDefault();
+        var sent = Send(beat);
+        var reply = sent.OfType<HeartbeatReply>().SingleOrDefault();
         Assert.Equal(isForeign, reply is null);
         if (reply is null) return;
         if (!isStale)
@@ -139,6 +142,9 @@ internal sealed class FollowerSearch
             if (_hasLost || _isIgnored) _outdatedSince ??= Now;
         }
 
+        var isProbeDue = !isStale && _priority > beat.Priority && Now - _probedAt >= ElectionTime / 3;
+        if (isProbeDue) _probedAt = Now;
+        Assert.Equal(isProbeDue && CanLead && Core.IsNodeFit, sent.Exists(message => message is RequestVote));
         CheckTrouble();
         Assert.True(reply.Round == (isStale ? 0 : beat.Round) && reply.Session == beat.Session && reply.Trouble == Core.Trouble);
         Assert.Equal(Core.CanVote && !_hasLost, reply.CanVote);
@@ -162,6 +168,7 @@ internal sealed class FollowerSearch
         var isStored = Send(append).OfType<AppendEntriesReply>().Any(reply => reply.IsSuccess && reply.Session == append.Session);
         Assert.Equal(isHeard && _installing is null, isStored);
         Assert.Equal(isStored ? last + 1 : last, Core.Log.LastIndex);
+        if (isStored) Assert.Equal(Math.Min(append.CommitIndex, last + 1), Core.CommitIndex);
         if (_random.OneIn(2)) Wait(1);
     }
 
@@ -179,6 +186,7 @@ internal sealed class FollowerSearch
             new SnapshotArrived(GetLeader(term), term, snapshot) { IsNeededToApply = isStuck, IsStateDamaged = isDamaged });
         Assert.Equal(isTaken && isNeeded, effects.InstallSnapshot is not null);
         Assert.Equal(isTaken && !isNeeded, effects.Messages.OfType<AppendEntriesReply>().Any(reply => reply.MatchIndex >= index));
+        if (isTaken && !isNeeded) Assert.True(Core.CommitIndex >= index);
         _installing ??= effects.InstallSnapshot;
     }
 
@@ -207,7 +215,11 @@ internal sealed class FollowerSearch
         {
             _node.Now += 50;
             var wasCopy = Core.IsCopy;
-            var asks = _node.Turn(Tick.Instance).Messages.OfType<RequestVote>().Any();
+            var leader = Core.Leader;
+            var effects = _node.Turn(Tick.Instance);
+            if (leader != Core.Leader) Assert.Equal(Now - _heardAt, effects.RoleChanges.Single().Silence.TotalMilliseconds);
+            Assert.True(Core.NextDeadline > _node.Time);
+            var asks = effects.Messages.OfType<RequestVote>().Any();
             var patience = _priority == 0 && _heardAt >= 0 ? 3 * ElectionTime : ElectionTime;
             Assert.True(!asks || (CanLead && Now - _quietSince >= ElectionTime && Now - _heardAt >= patience), "no early election");
             Assert.True(Core.Leader.IsNone || Now - Math.Max(_heardAt, _quietSince) <= 2 * ElectionTime, "a silent leader is forgotten");

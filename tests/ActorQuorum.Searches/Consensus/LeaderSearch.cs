@@ -1,54 +1,42 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Core.Tests.Harness;
 using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches.Consensus;
 
 /// <summary>
-/// One term of a leader whose followers fall silent, stall and lose their disks. The search knows all that the leader was told, so no
-/// fault excuses a wrong decision. This file draws the events.
+/// Draws the events of one term, in which followers fall silent, stall and lose their disks. The rules know all that the leader was told,
+/// so no fault excuses a wrong decision.
 /// </summary>
-internal sealed partial class LeaderSearch
+internal sealed class LeaderSearch
 {
-    private const int ElectionTime = LoneCore.ElectionTime;
-
     private readonly Random _random;
-    private readonly RaftOptions _options;
-    private readonly LoneCore _node;
-    private readonly SortedDictionary<MemberId, PlayedFollower> _followers = [];
-    private long _request;
+    private readonly LeaderTerm _term;
+    private readonly TenureRules _tenure;
+    private readonly ReadRules _reads;
+    private readonly HandOverRules _handOvers;
+    private readonly ChangeRules _changes;
+    private readonly MemberRules _members;
+    private readonly SnapshotRules _snapshots;
+    private readonly FlowRules _flow;
+    private readonly DutyRules _duties;
 
     private LeaderSearch(Random random)
     {
-        var members = random.Next(2, 6);
         _random = random;
-        _options = LoneCore.CreateOptions(random, members) with
-        {
-            Contacts = [.. Enumerable.Range(1, members).Select(CoreCluster.CreateNewcomer)],
-            AppendSizeBytes = random.Pick(64, 256, 4096), AppendWindow = random.Pick(2, 64), AppendWindowBytes = random.Pick(128, 9999),
-            ApplyWindow = random.Pick(3, 99), LogMemoryBytes = random.Pick(256, 99999), SettledLogMemoryBytes = random.Pick(128, 99999),
-            UncommittedSizeBytes = random.Pick(128, 9999), TrailingEntries = random.Next(6), TrailingSizeBytes = random.Pick(128, 999),
-            HeldEntries = random.Pick(7, 999), HeldSizeBytes = random.Pick(1024, 99999),
-        };
-        _node = new(_options, CoreCluster.Founded(members, 0));
-        _node.AwaitPreVote();
-        _electedAt = _majorityAt = Now;
-        _tickedAt = Now - 50;
-        foreach (var voter in Members.Voters.Skip(1).Concat(Members.Voters.Skip(1)).TakeWhile(_ => !IsLeader))
-        {
-            _node.Sync();
-            Observe(_node.Turn(new Received(_node.CreateVote(voter))));
-        }
-
-        Assert.True(IsLeader);
+        _term = new(random);
+        _tenure = new(_term);
+        _reads = new(_term, random, Turn);
+        _handOvers = new(_term, _tenure, Turn);
+        _changes = new(_term, _tenure, random, Turn);
+        _members = new(_term, random, Turn);
+        _snapshots = new(_term, random, Turn, Pass);
+        _flow = new(_term, _snapshots, random, Turn);
+        _duties = new(_term, _snapshots, _flow);
     }
 
-    private RaftCore Core => _node.Core;
-    private Membership Members => Core.Membership;
-    private long Now => _node.Now;
-    private bool IsLeader => Core.Role == Role.Leader;
+    private RaftCore Core => _term.Core;
+    private bool HasAnsweredAll => _reads.OpenCount + _changes.OpenCount == 0;
 
     [SearchKind("leading", seeds: 16)]
     public static void Run(ulong seed)
@@ -59,22 +47,22 @@ internal sealed partial class LeaderSearch
 
     private void Lead()
     {
-        for (var step = 0; step < 500 && IsLeader; step++) Act(_random.Pick(_followers.Values.ToList()));
-        for (var step = 0; step < 400 && IsLeader && !IsDone(); step++)
+        for (var step = 0; step < 500 && _term.IsLeader; step++) Act(_random.Pick(_term.Followers.Values.ToList()));
+        for (var step = 0; step < 400 && _term.IsLeader && !IsDone(); step++)
         {
             Pass(50);
-            foreach (var follower in _followers.Values.ToList())
+            foreach (var follower in _term.Followers.Values.ToList())
             {
                 follower.IsSilent = follower.IsStalled = false;
-                if (follower.IncomingSnapshot is not null) EndSnapshot(follower, canFail: false);
-                if (!follower.IsProven) Introduce(follower);
+                if (follower.IncomingSnapshot is not null) _snapshots.EndSnapshot(follower, canFail: false);
+                if (!follower.IsProven) _members.Introduce(follower);
             }
         }
 
-        Assert.True(IsLeader ? IsDone() : _reads.Count + _changes.Count == 0, "all work ends once the faults have ended");
+        Assert.True(_term.IsLeader ? IsDone() : HasAnsweredAll, "all work ends once the faults have ended");
 
-        bool IsDone() => _reads.Count + _changes.Count == 0 && Core.AppliedIndex == Last && IsSettled
-            && Members.Members.All(member => member.Id == Core.Self || _followers[member.Id].Acknowledged == Last);
+        bool IsDone() => HasAnsweredAll && Core.AppliedIndex == _term.Last && _term.IsSettled
+            && _term.Members.Members.All(member => member.Id == Core.Self || _term.Followers[member.Id].Acknowledged == _term.Last);
     }
 
     private void Act(PlayedFollower follower)
@@ -82,10 +70,10 @@ internal sealed partial class LeaderSearch
         switch (_random.Next(100))
         {
             case < 30: Pass(_random.OneIn(60) ? _random.Pick(200, 400, 600_000) : _random.Pick(10, 50, 50, 100)); break;
-            case < 48: Propose(); break;
-            case < 54: Read(follower); break;
-            case < 62: Change(follower); break;
-            case < 64: HandOver(_random.Pick(MemberId.None, MemberId.None, follower.Id)); break;
+            case < 48: _flow.Propose(); break;
+            case < 54: _reads.Read(follower); break;
+            case < 62: _changes.Change(follower); break;
+            case < 64: _handOvers.HandOver(_random.Pick(MemberId.None, MemberId.None, follower.Id)); break;
             case < 69: (follower.IsSilent, follower.IsStalled) = (_random.OneIn(6), _random.OneIn(4)); break;
             case < 72:
                 follower.Candidacy = _random.OneIn(3) ? null : new(_random.Next(4), !_random.OneIn(4), []);
@@ -94,9 +82,9 @@ internal sealed partial class LeaderSearch
             case < 73 when _random.OneIn(2):
                 (follower.Incarnation, follower.Stored, follower.IsProven) = (follower.Incarnation + 1, 0, _random.OneIn(4));
                 break;
-            case < 83: Introduce(follower); break;
-            case < 87: Compact(); break;
-            case < 93 when follower.IncomingSnapshot is not null: EndSnapshot(follower, canFail: true); break;
+            case < 83: _members.Introduce(follower); break;
+            case < 87: _snapshots.Compact(); break;
+            case < 93 when follower.IncomingSnapshot is not null: _snapshots.EndSnapshot(follower, canFail: true); break;
             case < 94: Serve(follower); break;
             case < 96:
                 follower.Inbox.Clear();
@@ -108,17 +96,17 @@ internal sealed partial class LeaderSearch
 
     private void Pass(int time)
     {
-        _node.Now += time;
+        _term.Node.Now += time;
         Turn(Tick.Instance);
-        while (_node.Writes.TryDequeue(out var write)) Turn(write);
-        for (var left = _diskReads.Count; left > 0; left--)
+        while (_term.Node.Writes.TryDequeue(out var write)) Turn(write);
+        for (var left = _term.DiskReads.Count; left > 0; left--)
         {
-            var (reader, from, last) = _diskReads.Dequeue();
-            Turn(new EntriesRead(reader, [.. _entries[(int)(from - 1)..(int)last].Take(_random.Next(20))]));
+            var (reader, from, last) = _term.DiskReads.Dequeue();
+            Turn(new EntriesRead(reader, [.. _term.Entries[(int)(from - 1)..(int)last].Take(_random.Next(20))]));
         }
 
-        if (_passedIndex > Core.AppliedIndex && !_random.OneIn(3)) Turn(new Applied(_passedIndex));
-        foreach (var follower in _followers.Values.Where(_ => !_random.OneIn(6)).ToList()) Serve(follower);
+        if (_flow.PassedIndex > Core.AppliedIndex && !_random.OneIn(3)) Turn(new Applied(_flow.PassedIndex));
+        foreach (var follower in _term.Followers.Values.Where(_ => !_random.OneIn(6)).ToList()) Serve(follower);
     }
 
     private void Serve(PlayedFollower follower)
@@ -126,76 +114,51 @@ internal sealed partial class LeaderSearch
         follower.IsProven |= Core.MembershipAt(Core.CommitIndex).GetIncarnation(follower.Id) == follower.Incarnation;
         if (follower.IsSilent) follower.Inbox.Clear();
         for (var left = follower.Inbox.Count; left > 0; left--)
-            if (follower.Answer(follower.Inbox.Dequeue(), Now) is { } reply)
-                Turn(new Received(reply));
+            if (follower.Answer(follower.Inbox.Dequeue(), _term.Now) is { } reply)
+                _members.Answer(follower, reply);
     }
 
     /// <summary>The model does not hear these messages, so any effect of them fails a check.</summary>
     private void SendStray(PlayedFollower follower)
     {
-        var reply = follower.CreateReply(Last);
+        var reply = follower.CreateReply(_term.Last);
         List<RaftMessage> strays =
         [
             reply with { Term = 0 }, reply with { Session = follower.Session + 1 }, reply with { Group = 1 }, reply with { To = new(99) },
-            reply with { From = new(99), Term = 2 }, _node.CreateVote(new(new(99), 1)) with { Term = 2 },
-            new RequestVote(0, follower.Id, Core.Self, 2, follower.Incarnation, Last, 1, _random.OneIn(2), IsTransfer: false),
+            reply with { From = new(99), Term = 2 }, _term.Node.CreateVote(new(new(99), 1)) with { Term = 2 },
+            new RequestVote(0, follower.Id, Core.Self, 2, follower.Incarnation, _term.Last, 1, _random.OneIn(2), IsTransfer: false),
             new TimeoutNow(0, follower.Id, Core.Self, 1, follower.Incarnation),
         ];
         if (follower.ToldIncarnation > 0) strays.Add(reply with { Incarnation = follower.ToldIncarnation - 1 });
         Turn(new Received(_random.Pick<RaftMessage>(strays)));
 
-        var request = new RequestVote(0, new(_random.Pick(2ul, 99ul)), Core.Self, 1, 1, _random.Next(3) + Last - 1, 1, true, false);
-        Assert.Equal(IsLeader && request.From.Value == 99 && request.LastLogIndex > Last, Core.IsFromOtherCluster(request));
+        var request = new RequestVote(0, new(_random.Pick(2ul, 99ul)), Core.Self, 1, 1, _random.Next(3) + _term.Last - 1, 1, true, false);
+        Assert.Equal(_term.IsLeader && request.From.Value == 99 && request.LastLogIndex > _term.Last, Core.IsFromOtherCluster(request));
     }
 
     private Effects Turn(RaftInput input)
     {
-        if (!IsLeader) return new();
-        var (before, committed) = (Members, Core.CommitIndex);
-        _node.Step(input);
-        MeetNewcomers();
-        while (IsLeader && HasMajority(Members, f => Counts(f) && f.Acknowledged > committed, Core.Log.DurableIndex > committed))
-            committed++;
-        if (input is Tick) CheckTick();
-        else Assert.True(IsLeader);
+        if (!_term.IsLeader) return new();
+        var (before, committed) = (_term.Members, Core.CommitIndex);
+        _term.Node.Step(input);
+        _term.MeetNewcomers();
+        while (_term.IsLeader && _term.IsOnMajority(committed + 1)) committed++;
+        if (input is Tick) _tenure.CheckTick();
+        else Assert.True(_term.IsLeader);
 
-        var effects = _node.EndTurn();
-        Observe(effects);
+        var effects = _term.Node.EndTurn();
+        _term.Observe(effects);
         Assert.Equal(committed, Core.CommitIndex);
-        CheckReads(effects, before);
-        CheckAnswersToChanges(effects);
-        if (!IsLeader) return effects;
-        CheckHealth();
-        CheckTransfer(input, effects);
-        CheckPromotions(before, isRequested: input is ChangeMembers);
-        CheckConfiguration();
-        CheckFlow(effects);
+        _reads.CheckReads(effects, before);
+        _changes.CheckAnswersToChanges(effects);
+        if (!_term.IsLeader) return effects;
+        _tenure.CheckHealth();
+        _handOvers.CheckTransfer(input, effects);
+        _members.CheckPromotions(before, isRequested: input is ChangeMembers);
+        _members.CheckConfiguration(effects);
+        _snapshots.CheckRequests(effects);
+        _flow.CheckFlow(effects);
+        _duties.Check(effects);
         return effects;
-    }
-
-    private void Observe(Effects effects)
-    {
-        MeetNewcomers();
-        foreach (var entry in effects.Persist?.Entries ?? [])
-        {
-            _entries.Add(entry);
-            _appendedAt.Add(Now);
-        }
-
-        foreach (var message in effects.Messages)
-        {
-            _followers[message.To].Inbox.Enqueue(message);
-            if (message is Heartbeat beat) _round = Math.Max(_round, beat.Round);
-        }
-
-        effects.LogReads.ForEach(_diskReads.Enqueue);
-        _reported = effects.Configuration ?? _reported;
-    }
-
-    private void MeetNewcomers()
-    {
-        foreach (var member in Members.Members)
-            if (member.Id != Core.Self && _followers.GetValueOrDefault(member.Id)?.Session != member.Session)
-                _followers[member.Id] = new(member, Now) { IsProven = member.IsVoter || _random.OneIn(3) };
     }
 }

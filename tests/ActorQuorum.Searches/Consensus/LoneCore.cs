@@ -14,6 +14,8 @@ internal sealed class LoneCore
     /// <summary>The bounds of the log after all requested writes.</summary>
     private (long Base, long Last) _submitted;
 
+    private (Role Role, MemberId Leader) _reported = (Role.Follower, MemberId.None);
+
     public LoneCore(RaftOptions options, DurableState durable)
     {
         Core = new(options, durable, TimeSpan.Zero);
@@ -49,6 +51,7 @@ internal sealed class LoneCore
         }
 
         Assert.True(_submitted == (Core.Log.BaseIndex, Core.Log.LastIndex), "a change of the log goes to the disk in its own turn");
+        CheckRoleChanges(effects);
         return effects;
     }
 
@@ -63,6 +66,21 @@ internal sealed class LoneCore
         while (Writes.TryDequeue(out var write)) Turn(write);
     }
 
+    /// <summary>Returns the messages of all ticks.</summary>
+    public List<RaftMessage> Pass(int time)
+    {
+        List<RaftMessage> sent = [];
+        for (var left = time; left > 0; left -= 50)
+        {
+            Now += 50;
+            sent.AddRange(Turn(Tick.Instance).Messages);
+        }
+
+        return sent;
+    }
+
+    public void CheckFullTimeout() => Assert.InRange(Core.NextDeadline - Time, CoreCluster.Timeout, 2 * CoreCluster.Timeout);
+
     public void AwaitPreVote()
     {
         for (var end = Now + 3 * ElectionTime; Core.Role == Role.Follower && Now < end; Now += 50) Turn(Tick.Instance);
@@ -71,4 +89,19 @@ internal sealed class LoneCore
 
     public RequestVoteReply CreateVote(Voter voter) =>
         new(0, voter.Id, Core.Self, Core.Term, voter.Incarnation, Core.Term, IsGranted: true, Core.Role == Role.PreCandidate);
+
+    /// <summary>The node's log and its history of elections have each new role and leader.</summary>
+    private void CheckRoleChanges(Effects effects)
+    {
+        foreach (var change in effects.RoleChanges)
+        {
+            Assert.True(change.From == _reported.Role);
+            Assert.True(change.To is Role.Follower or Role.Leader || change.Leader.IsNone);
+            Assert.False(_reported == (Role.Follower, MemberId.None) && _reported == (change.To, change.Leader));
+            Assert.True(change.Cause != RoleCause.HandedOver || change.Votes.IsEmpty);
+            _reported = (change.To, change.Leader);
+        }
+
+        Assert.True(Core.Role == _reported.Role && (Core.Leader.IsNone || Core.Leader == _reported.Leader));
+    }
 }

@@ -4,7 +4,7 @@ using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches.Consensus;
 
-/// <summary>When a leader gives up because of its disk, and how fast it lets a follower catch up.</summary>
+/// <summary>When a leader gives up because of its disk, when it sends heartbeats, and how fast it lets a follower catch up.</summary>
 internal static class PaceSearch
 {
     [SearchKind("leaderpace", seeds: 4)]
@@ -16,6 +16,8 @@ internal static class PaceSearch
             TimeWrites(random);
             CatchUp(random);
         }
+
+        for (var run = 0; run < 10; run++) Beat(random);
     }
 
     /// <summary>The numbers are those of docs/internals/protocols.md, "A slow leader". No transfer succeeds.</summary>
@@ -80,6 +82,25 @@ internal static class PaceSearch
             leader.Sync();
             for (var tick = 0; tick < 14; tick++) Pass(storesEntries: true);
             Assert.Equal(quorumAtBlame is null, leader.Core.SlowDisk is null);
+        }
+    }
+
+    /// <summary>Ticks that do not divide the heartbeat interval do not stretch it. The leader's directory may be a copy.</summary>
+    private static void Beat(Random random)
+    {
+        var isCopy = random.OneIn(2);
+        var cluster = CoreCluster.Of(3, options => options with { IsCopy = isCopy });
+        var leader = cluster.Elect(1);
+        var start = cluster.Now;
+        var beats = 0;
+        for (var tick = 0; tick < 30; tick++)
+        {
+            cluster.Now += TimeSpan.FromMilliseconds(random.Next(1, 50));
+            leader.Tick();
+            beats += cluster.Sent<Heartbeat>(beat => beat.To == cluster[2].Id).Count();
+            cluster.Settle();
+            Assert.Equal((int)((cluster.Now - start) / CoreCluster.Heartbeat), beats);
+            Assert.False(leader.Core.IsCopy);
         }
     }
 

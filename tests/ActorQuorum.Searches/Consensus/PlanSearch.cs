@@ -40,7 +40,15 @@ internal static class PlanSearch
         Assert.True(SnapshotMetadata.TryDecode(new SnapshotMetadata(index, 1, next, members.Voters).Encode(), out var stored));
         Assert.True(stored.Membership.Members.SequenceEqual(next.Members) && stored.Founding.SequenceEqual(members.Voters));
         if (change == update) Assert.Equal(update.Contact.Or(members.Find(update.Member)!.Contact), next.Find(update.Member)!.Contact);
-        return MembershipPlan.LeaveJoint(next);
+        var result = MembershipPlan.LeaveJoint(next);
+        foreach (var member in members.Members)
+        {
+            var isNamed = ids.Contains(member.Id);
+            bool? willVote = isNamed && change is DetachMembers ? null : member.IsVoter || (isNamed && change is PromoteMembers);
+            Assert.True(result.Find(member.Id)?.IsVoter == willVote && (next.IsJoint || member.IsVoter == (willVote == true)));
+        }
+
+        return result;
 
         MemberId DrawId() => CoreCluster.Id(random.Next(5) + random.Pick(0, 70));
 

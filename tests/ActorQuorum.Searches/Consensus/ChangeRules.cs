@@ -1,0 +1,66 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Tests.Harness;
+using ActorQuorum.Tests.Searches;
+using static ActorQuorum.Searches.Consensus.LoneCore;
+
+namespace ActorQuorum.Searches.Consensus;
+
+/// <summary>A leader answers each membership change once, and refuses it only for a true reason.</summary>
+internal sealed class ChangeRules(LeaderTerm term, TenureRules tenure, Random random, Func<RaftInput, Effects> turn)
+{
+    private readonly Dictionary<long, MembershipChange> _changes = [];
+
+    public int OpenCount => _changes.Count;
+
+    private RaftCore Core => term.Core;
+
+    public void Change(PlayedFollower follower)
+    {
+        ImmutableArray<Newcomer> added = [.. Enumerable.Range(random.Next(2, 8), random.Next(1, 3)).Select(CoreCluster.CreateNewcomer)];
+        var change = random.Pick<MembershipChange>(
+            new AttachMembers(added, TimeSpan.FromMilliseconds(random.Pick(500, 3000))), new AttachMembers(added, AttachMembers.Forever),
+            new AddLearners(added), new PromoteMembers([follower.Id]), new DetachMembers([random.OneIn(6) ? Core.Self : follower.Id]));
+        var next = MembershipPlan.For(term.Members, change, term.Last + 1).Next;
+        var (wasAccepting, wasSettled, wasBusy) = (Core.AcceptsProposals, term.IsSettled, _changes.Count > 0);
+        var lacksMajority = next is { IsJoint: true } && !term.HasMajority(next, term.IsHealthy);
+        var isNew = term.Now - term.ElectedAt < ElectionTime;
+        _changes[++term.LastRequest] = change;
+        var refusal = turn(new ChangeMembers(term.LastRequest, change)).ChangesRefused
+            .Select(r => (MembershipRefusal?)r.Refusal).FirstOrDefault();
+        var isJustified = refusal switch
+        {
+            null => wasAccepting && wasSettled && !wasBusy && !lacksMajority,
+            MembershipRefusal.NotLeader => !wasAccepting,
+            MembershipRefusal.ChangeInProgress => wasBusy,
+            MembershipRefusal.NotReady =>
+                !wasBusy && (!wasSettled || (lacksMajority && (isNew || term.Now - tenure.PausedAt < ElectionTime))),
+            MembershipRefusal.NoMajority => lacksMajority && !isNew && term.Now >= tenure.GraceEnd,
+            MembershipRefusal.LearnerNotReady => !term.IsReady(follower),
+            _ => next is null,
+        };
+        Assert.True(isJustified, $"{change} got the refusal '{refusal}'");
+        if (refusal is null) Assert.Equal(next!.Find(Core.Self)!.IsVoter, Core.AcceptsProposals);
+    }
+
+    public void CheckAnswersToChanges(Effects effects)
+    {
+        foreach (var refused in effects.ChangesRefused) Assert.True(_changes.Remove(refused.RequestId));
+        foreach (var (id, members) in effects.ChangesDone)
+        {
+            Assert.True(_changes.Remove(id, out var change));
+            Assert.Same(Core.MembershipAt(Core.CommitIndex), members);
+            Assert.False(members.IsJoint);
+            if (change is DetachMembers detach) Assert.Null(members.Find(detach.Members[0]));
+            if (change is PromoteMembers promote) Assert.True(members.IsVoter(promote.Members[0]));
+        }
+
+        if (!effects.RoleChanges.Exists(change => change.Cause == RoleCause.Detached)) return;
+        Assert.True(term.IsSettled && !term.Members.IsVoter(Core.Self));
+        Assert.Empty(term.Members.Members.Select(member => member.Id).Except(effects.Messages.OfType<Heartbeat>().Select(beat => beat.To)));
+        Assert.Equal(
+            term.Members.Voters.Any(voter => term.IsHealthy(term.Followers[voter.Id])), effects.Messages.OfType<TimeoutNow>().Any());
+    }
+}

@@ -1,0 +1,54 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
+using static ActorQuorum.Searches.Consensus.LoneCore;
+
+namespace ActorQuorum.Searches.Consensus;
+
+/// <summary>A leader hands over on request, to its best successor, within one election timeout.</summary>
+internal sealed class HandOverRules(LeaderTerm term, TenureRules tenure, Func<RaftInput, Effects> turn)
+{
+    private long? _transferSince;
+    private List<PlayedFollower>? _successors;
+
+    private RaftCore Core => term.Core;
+
+    public void HandOver(MemberId wanted)
+    {
+        var able = term.Followers.Values
+            .Where(f => term.IsHealthy(f) && term.Members.Find(f.Id)?.IsVoter == true && (wanted.IsNone || wanted == f.Id)).ToList();
+        var wasAccepting = Core.AcceptsProposals;
+        if (wasAccepting) _successors = able.FindAll(follower => !able.Exists(other => IsBetter(other, follower)));
+        turn(new HandOver(wanted));
+        if (term.IsLeader) Assert.Equal(wasAccepting && able.Count == 0, Core.AcceptsProposals);
+
+        bool IsBetter(PlayedFollower one, PlayedFollower other) => one.Acknowledged >= Core.CommitIndex
+            && (one.ToldPriority == other.ToldPriority
+                ? one.Acknowledged > other.Acknowledged
+                : one.ToldPriority > other.ToldPriority && able.Exists(follower => follower.ToldCandidacy));
+    }
+
+    public void CheckTransfer(RaftInput input, Effects effects)
+    {
+        var lastBefore = term.Last - (effects.Persist?.Entries.Length ?? 0);
+        foreach (var order in effects.Messages.OfType<TimeoutNow>())
+        {
+            Assert.False(Core.AcceptsProposals);
+            Assert.Equal(lastBefore, term.Followers[order.To].Acknowledged);
+            if (_successors is not null) Assert.Contains(term.Followers[order.To], _successors);
+            _successors = null;
+        }
+
+        if (Core.AcceptsProposals)
+        {
+            Assert.False(term.Now - _transferSince < ElectionTime, "a successor has one election timeout");
+            (_transferSince, _successors) = (null, null);
+            return;
+        }
+
+        Assert.True(
+            _transferSince is not null || input is not Tick || tenure.PausedAt == term.Now, "a healthy leader hands over only on request");
+        _transferSince ??= term.Now;
+        Assert.True(term.Now - _transferSince < ElectionTime, "a transfer that fails is cancelled");
+        Assert.False(_successors?.TrueForAll(term.IsReady) ?? false, "a successor that has all entries is told to start");
+    }
+}

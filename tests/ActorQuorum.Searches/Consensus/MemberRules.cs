@@ -1,0 +1,91 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Tests.Searches;
+using static ActorQuorum.Searches.Consensus.LoneCore;
+
+namespace ActorQuorum.Searches.Consensus;
+
+/// <summary>When a leader binds, promotes and forgets a member.</summary>
+internal sealed class MemberRules(LeaderTerm term, Random random, Func<RaftInput, Effects> turn)
+{
+    private const int GroupPatience = 600_000;
+
+    private RaftCore Core => term.Core;
+
+    public void Introduce(PlayedFollower follower)
+    {
+        if (!term.IsLeader || term.Members.Find(follower.Id) is not { } member) return;
+        var isElsewhere = random.OneIn(3);
+        var incarnation = follower.Incarnation - (member.Incarnation > 0 && random.OneIn(4) ? 1ul : 0);
+        var contact = new MemberContact(
+            new('n', random.Pick(1, 2, 256)), isElsewhere ? "elsewhere" : member.Contact.PeerAddress, $"client{random.Next(9)}");
+        var phase = random.OneIn(5) ? FoundingPhase.Proven : FoundingPhase.Gathering;
+        var isTrusted = member.Incarnation == 0
+            || (phase != FoundingPhase.Proven && (!isElsewhere || follower.ToldIncarnation == incarnation));
+        var isBound = isTrusted && incarnation > member.Incarnation && term.IsSettled && Core.AcceptsProposals;
+        turn(new Received(new Introduction(0, follower.Id, Core.Self, 1, incarnation, phase, []) { Contact = contact }));
+        if (term.Members.Find(follower.Id) is not { } after) return;
+        Assert.Equal(isBound ? incarnation : member.Incarnation, after.Incarnation);
+        var isRenamed = isBound && contact.Name.Length < 256;
+        Assert.Equal(isRenamed ? contact with { PeerAddress = member.Contact.PeerAddress } : member.Contact, after.Contact);
+    }
+
+    /// <summary>Any answer binds a new member that has kept a proven data directory. All others must introduce themselves.</summary>
+    public void Answer(PlayedFollower follower, RaftMessage reply)
+    {
+        var before = term.Members.GetIncarnation(follower.Id);
+        var isBound = before == 0 && follower.IsProven && term.IsSettled && Core.AcceptsProposals;
+        turn(new Received(reply));
+        if (term.Members.Find(follower.Id) is { } after) Assert.Equal(isBound ? follower.Incarnation : before, after.Incarnation);
+    }
+
+    public void CheckPromotions(Membership before, bool isRequested)
+    {
+        foreach (var learner in before.Learners)
+        {
+            if (term.Members.Find(learner.Id) is not { } member) continue;
+            var follower = term.Followers[learner.Id];
+            var group = term.Members.Members.Where(other => other.IsPending && other.Session == learner.Session);
+            var isForever = learner.Timeout == AttachMembers.Forever;
+            if (member.IsVoter)
+            {
+                Assert.True(term.IsHealthy(follower) && !term.IsFarBehind(follower));
+                Assert.True(term.HasMajority(term.Members, term.IsHealthy) && Core.AcceptsProposals);
+                var mayGoAlone = isForever && term.Now - follower.AddedAt >= GroupPatience;
+                Assert.True(isRequested || (learner.IsPending && (!group.Any() || mayGoAlone)));
+            }
+            else if (!member.IsPending)
+            {
+                Assert.True(term.Now - follower.AddedAt >= learner.Timeout.TotalMilliseconds, "a promotion is not cancelled early");
+            }
+            else if (term.IsSettled && Core.AcceptsProposals)
+            {
+                follower.PendingSince ??= term.Now;
+                Assert.True(term.Now - follower.PendingSince < learner.Timeout.TotalMilliseconds, "a promotion ends with its timeout");
+                var isDue = term.Now - follower.PendingSince >= GroupPatience || group.All(other => term.IsReady(term.Followers[other.Id]));
+                var isPossible = term.IsReady(follower) && term.HasMajority(term.Members, term.IsHealthy);
+                Assert.False(isDue && isPossible, "learners that have caught up are promoted");
+            }
+        }
+    }
+
+    public void CheckConfiguration(Effects effects)
+    {
+        Assert.True(term.Reported!.Latest == term.Members && term.Reported.IsCommitted == Core.MembershipIndex <= Core.CommitIndex);
+        Assert.True(!term.IsSettled || term.Members.IsVoter(Core.Self), "a removed leader steps down");
+        Assert.True(Core.IsAsFounded == term.Members.Members.Select(member => member.Id).SequenceEqual(term.Options.Members));
+        foreach (var follower in term.Followers.Values)
+        {
+            var isDeparting = term.Reported.Departing.Any(member => member.Id == follower.Id);
+            if (term.Members.Find(follower.Id) is null) follower.RemovedAt ??= term.Now;
+            var isOver = follower.RemovedAt is null || term.Now - follower.RemovedAt >= 10 * ElectionTime;
+            var known = Math.Min(follower.Acknowledged, Core.CommitIndex);
+            if (follower.RemovedAt is not null) follower.RemovalIndex ??= Core.MembershipIndex;
+            if (!isOver && !follower.KnowsRemoval && known >= follower.RemovalIndex)
+                Assert.Contains(effects.Messages.OfType<Heartbeat>(), beat => beat.To == follower.Id && beat.CommitIndex == known);
+            follower.KnowsRemoval |= known >= follower.RemovalIndex;
+            Assert.True(isDeparting == (!isOver && !follower.KnowsRemoval), "a removed member is kept until it can know of its removal");
+        }
+    }
+}

@@ -1,0 +1,144 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Tests.Harness;
+using ActorQuorum.Tests.Searches;
+using static ActorQuorum.Searches.Consensus.LoneCore;
+
+namespace ActorQuorum.Searches.Consensus;
+
+/// <summary>One member wins and loses several terms. It decides nothing before its first commit, and nothing outlives a term.</summary>
+internal sealed class ReelectionSearch
+{
+    private const int PromotionTime = 1000;
+
+    private static readonly Voter s_other = CoreCluster.View(3)[1];
+
+    private readonly Random _random;
+    private readonly LoneCore _node;
+    private long _request;
+
+    private ReelectionSearch(Random random)
+    {
+        _random = random;
+        var members = Changes.Joint(random.OneIn(3) ? [1, 2] : [], [1, 2, 3])
+            .With([new(new(4), 0) { Session = 1, Timeout = TimeSpan.FromMilliseconds(PromotionTime) }]);
+        _node = new(
+            LoneCore.CreateOptions(random, 3), CoreCluster.Founded(3, 1, 1, 1) with { Snapshot = new(1, 1, members, CoreCluster.View(3)) });
+    }
+
+    private RaftCore Core => _node.Core;
+
+    [SearchKind("reelections", seeds: 2)]
+    public static void Run(ulong seed)
+    {
+        var random = new Random((int)seed);
+        for (var run = 0; run < 60; run++)
+        {
+            var search = new ReelectionSearch(random);
+            for (var term = 0; term < 4; term++)
+            {
+                search.Campaign();
+                search.AwaitFirstCommit();
+                search.Lead();
+                search.StepDown();
+                search.Follow();
+            }
+        }
+    }
+
+    private Effects Receive(RaftMessage message) => _node.Turn(new Received(message));
+
+    private HeartbeatReply CreateReply() => new(0, s_other.Id, Core.Self, Core.Term, s_other.Incarnation, 0, CanVote: true);
+
+    private Effects Acknowledge(long index) =>
+        Receive(new AppendEntriesReply(0, s_other.Id, Core.Self, Core.Term, s_other.Incarnation, true, index, 0, 0, true));
+
+    private void Pass(int time)
+    {
+        for (var left = time; left > 0; left -= 50)
+        {
+            _node.Pass(50);
+            Receive(CreateReply());
+        }
+    }
+
+    private void Campaign()
+    {
+        var isSlow = Core.SlowDisk is not null;
+        var start = _node.Now;
+        while (Core.Role == Role.Follower && _node.Now - start < 7 * ElectionTime) _node.Pass(50);
+        Assert.True(isSlow ? _node.Now - start >= 3 * ElectionTime : _node.Now - start <= 2 * ElectionTime, "only a slow member waits");
+        var asked = Receive(_node.CreateVote(s_other)).Messages;
+        Assert.True(asked.Select(request => request.To.Value).SequenceEqual([2ul, 3ul]), "a candidate asks the other voters");
+        Assert.Empty(_node.Pass(_random.Pick(0, 200, 700)));
+        _node.Sync();
+        _node.CheckFullTimeout();
+        var change = Receive(_node.CreateVote(s_other)).RoleChanges.Single();
+        Assert.True(change.To == Role.Leader && change.Votes.SequenceEqual([Core.Self, s_other.Id]));
+        _node.Sync();
+    }
+
+    private void AwaitFirstCommit()
+    {
+        var (last, committed) = (Core.Log.LastIndex, Core.CommitIndex);
+        _node.Turn(new Unreachable(s_other.Id));
+        Assert.True(Core.Followers[0].NextIndex == last, "a follower that has not answered yet does not get the whole log");
+        Acknowledge(last - 1);
+        Pass(_random.Pick(0, 50, 400));
+        Receive(new Introduction(0, new(3), Core.Self, Core.Term, 9999, FoundingPhase.Gathering, []));
+        Assert.Equal(MembershipRefusal.NotReady, _node.Turn(new ChangeMembers(0, Changes.Learn(5))).ChangesRefused.Single().Refusal);
+        Assert.Empty(_node.Turn(new Read(++_request) { Witness = new(s_other.Id, s_other.Incarnation, Core.Term) }).Reads);
+        Assert.Equal((last, committed, true), (Core.Log.LastIndex, Core.CommitIndex, Core.AcceptsProposals));
+        var round = Acknowledge(last).Messages.OfType<Heartbeat>().Max(beat => beat.Round);
+        var ready = Receive(CreateReply() with { Round = round }).Reads.Single();
+        Assert.Equal((last, _request), (ready.Index, ready.RequestIds.Single()));
+        _node.Sync();
+        Acknowledge(Core.Log.LastIndex);
+    }
+
+    private void Lead()
+    {
+        var wasPending = Core.Membership.Members[^1].IsPending;
+        Pass(_random.Pick(0, PromotionTime - 50));
+        Assert.True(wasPending == Core.Membership.Members[^1].IsPending, "each term gives a promotion its whole time");
+        if (!_random.OneIn(3)) return;
+
+        // The two others commit an entry long before this member has stored it.
+        var index = _node.Turn(new Propose(0, new byte[1])).Accepted.Single().Index;
+        Acknowledge(index);
+        Receive(new AppendEntriesReply(0, new(3), Core.Self, Core.Term, CoreCluster.GetIncarnation(3), true, index, 0, 0, true));
+        Pass(2950);
+        _node.Now += 50;
+        _node.Sync();
+        Assert.NotNull(Core.SlowDisk);
+        Pass(50);
+    }
+
+    private void StepDown()
+    {
+        var reads = _random.Few(3, () => ++_request);
+        foreach (var id in reads) _node.Turn(new Read(id));
+        var reply = _random.Pick<RaftMessage>(CreateReply(), _node.CreateVote(s_other)) with { Term = Core.Term + 1 };
+        Assert.Equal(reads, Receive(reply).Refused.Select(refused => refused.RequestId).Order());
+        Assert.True(Core.Role == Role.Follower && !Core.AreAllVotersHealthy(_node.Time));
+        _node.CheckFullTimeout();
+        Assert.Equal(MembershipRefusal.NotLeader, _node.Turn(new ChangeMembers(0, Changes.Learn(5))).ChangesRefused.Single().Refusal);
+        _node.Sync();
+    }
+
+    /// <summary>An acknowledgement is dropped if the same turn brings a later term.</summary>
+    private void Follow()
+    {
+        var last = Core.Log.LastIndex;
+        _node.Step(new Received(new AppendEntries(0, s_other.Id, Core.Self, Core.Term, 1, last, Core.Log.LastTerm, [], last)));
+        var isOvertaken = _random.OneIn(2);
+        if (isOvertaken)
+            Core.Step(_node.Time, new Received(_node.CreateVote(new(new(_random.Pick(3ul, 9ul)), 1)) with { Term = Core.Term + 1 }));
+        var effects = _node.EndTurn();
+        Assert.True(isOvertaken ? effects.Messages.Count == 0 : effects is { Messages.Count: 1, Persist: null });
+        var reply = (HeartbeatReply)Receive(new Heartbeat(0, s_other.Id, Core.Self, Core.Term, 1, 0, 1)).Messages.Single();
+        Assert.Equal(Core.SlowDisk is null ? null : false, reply.Candidacy?.IsFit);
+        _node.Sync();
+    }
+}

@@ -1,0 +1,102 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Tests.Harness;
+using ActorQuorum.Tests.Searches;
+using static ActorQuorum.Searches.Consensus.LoneCore;
+
+namespace ActorQuorum.Searches.Consensus;
+
+/// <summary>A member does not act on what a later snapshot, round, term or pause has made outdated.</summary>
+internal static class StaleFactSearch
+{
+    [SearchKind("stalefacts", seeds: 2)]
+    public static void Run(ulong seed)
+    {
+        var random = new Random((int)seed);
+        for (var run = 0; run < 300; run++) random.Pick<Action<Random>>(Restart, CollectPreVotes, Verify, Pause, TimeWrite)(random);
+    }
+
+    /// <summary>A member can campaign if it is a voter in the latest configuration, or in the committed one.</summary>
+    private static void Restart(Random random)
+    {
+        var count = random.Next(1, 6);
+        var all = Enumerable.Range(0, 6).Select(at => Changes.Joint([], [random.Pick(1, 2), 3 + at])).ToList();
+        var index = random.Next(1, 6);
+        var snapshot = new SnapshotMetadata(index, random.Pick(1, 1, 2), all[index], CoreCluster.View(3));
+        var entries = Enumerable.Range(1, count).Select(at => Changes.CreateConfigEntry(at, 1, all[at])).ToList();
+        var disk = CoreCluster.Founded(3, 2) with { Entries = entries, Snapshot = snapshot };
+        var core = new LoneCore(LoneCore.CreateOptions(random, 3), disk).Core;
+        var last = snapshot.Term == 1 ? Math.Max(count, index) : index;
+        Assert.True(core.Log.LastIndex == last && core.Membership.Members.SequenceEqual(all[last].Members));
+        Assert.Equal(all[last].IsVoter(core.Self) || all[index].IsVoter(core.Self), core.CanCampaign);
+    }
+
+    private static void CollectPreVotes(Random random)
+    {
+        var size = random.Next(4, 8);
+        var node = new LoneCore(LoneCore.CreateOptions(random, size), CoreCluster.Founded(size, 1));
+        node.AwaitPreVote();
+        HashSet<Voter> granted = [];
+        while (granted.Count < size / 2)
+        {
+            Assert.Equal(Role.PreCandidate, node.Core.Role);
+            if (node.Pass(random.Pick(0, 50, 300)).Count > 0) granted.Clear();
+            var voter = random.Pick(CoreCluster.View(size)[1..]);
+            granted.Add(voter);
+            node.Turn(new Received(node.CreateVote(voter)));
+        }
+
+        Assert.Equal(Role.Candidate, node.Core.Role);
+        node.CheckFullTimeout();
+    }
+
+    /// <summary>A leader that is elected again may have replaced its entries in between.</summary>
+    private static void Verify(Random random)
+    {
+        var node = CoreCluster.Of(3)[1];
+        var count = random.Next(1, 5);
+        var term = random.Pick(1, 3);
+        var commit = random.Next(count + 1);
+        RaftMessage[] messages = [node.Peer(2).Appends(1, 0, 0, [.. Enumerable.Repeat(1L, count)]), node.Peer(2).Beats(term, commit)];
+        foreach (var turn in messages.Chunk(random.Next(1, 3))) node.Receive(turn);
+        node.Sync();
+        Assert.Equal(term == 1 ? commit : 0, node.CommitIndex);
+        Assert.Empty(node.Cluster.Sent<AppendEntriesReply>(reply => reply.Term > 1));
+    }
+
+    /// <summary>A second pause is excused only after a timely tick, and two election timeouts after the first.</summary>
+    private static void Pause(Random random)
+    {
+        var node = new LoneCore(LoneCore.CreateOptions(random, 3), CoreCluster.Founded(3, 1)) { Now = random.Next(700, 9000) };
+        Assert.Empty(node.Turn(Tick.Instance).Messages);
+        var running = random.Pick(0, 50, 100);
+        var paused = random.Next(ElectionTime, 3 * ElectionTime);
+        Assert.Empty(node.Pass(running));
+        node.Now += paused;
+        Assert.Equal(running > 0 && running + paused >= 2 * ElectionTime, node.Turn(Tick.Instance).Messages.Count == 0);
+    }
+
+    /// <summary>The commit or the end of an earlier write says nothing about the one that is timed.</summary>
+    private static void TimeWrite(Random random)
+    {
+        var pace = new DiskPace();
+        var committed = random.Next(4, 7);
+        var durable = random.Next(3, 6);
+        var quorumTime = TimeSpan.FromMilliseconds(random.Pick(10, 10, 2000));
+        var now = TimeSpan.FromSeconds(6);
+        pace.OnWriteBegun(5, 5, TimeSpan.Zero);
+        pace.OnCommitted(committed, quorumTime);
+        pace.OnDurable(durable, quorumTime);
+        var isSlow = committed >= 5 && durable < 5 && 4 * quorumTime <= now;
+        Assert.Equal((isSlow, isSlow), (pace.CheckLeader(now), pace.Slow is not null));
+
+        // A write of less than 200 ms is fast, however fast the quorum was.
+        var ownTime = random.Next(400);
+        pace.Restart();
+        pace.OnWriteBegun(9, 9, 3 * now);
+        pace.OnDurable(9, 3 * now + TimeSpan.FromMilliseconds(ownTime));
+        Assert.Equal(isSlow && ownTime >= 200, pace.Slow is not null);
+    }
+}

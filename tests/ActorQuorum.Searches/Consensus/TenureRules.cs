@@ -1,0 +1,39 @@
+using static ActorQuorum.Searches.Consensus.LoneCore;
+
+namespace ActorQuorum.Searches.Consensus;
+
+/// <summary>A leader stays exactly while it has a majority, and knows the health of its voters.</summary>
+internal sealed class TenureRules(LeaderTerm term)
+{
+    private long _tickedAt = term.ElectedAt - 50;
+    private long _majorityAt = term.ElectedAt;
+    private bool _wasLate;
+
+    public long PausedAt { get; private set; } = int.MinValue;
+    public long GraceEnd { get; private set; }
+
+    public void CheckTick()
+    {
+        var isLate = term.Now - _tickedAt > ElectionTime / 2;
+        if (isLate && !_wasLate && term.Now - PausedAt >= 2 * ElectionTime) GraceEnd = term.Now + ElectionTime;
+        if (isLate) PausedAt = term.Now;
+        (_tickedAt, _wasLate) = (term.Now, isLate);
+        if (term.HasMajority(term.Members, term.IsHealthy) || term.Now < GraceEnd || term.Now - term.ElectedAt < ElectionTime)
+        {
+            Assert.True(term.IsLeader, "a leader stays while it has a majority, and just after a pause");
+            _majorityAt = term.Now;
+        }
+
+        if (term.Now - Math.Max(_majorityAt, PausedAt) > ElectionTime)
+            Assert.False(term.IsLeader, "a leader without a majority steps down");
+    }
+
+    public void CheckHealth()
+    {
+        var voters = term.Followers.Values.Where(follower => term.Members.IsVoter(follower.Id));
+        if (term.Core.AreAllVotersHealthy(term.Node.Time))
+            Assert.True(voters.All(voter => term.IsHealthy(voter) && !term.IsFarBehind(voter)));
+        else
+            Assert.False(voters.All(term.IsReady));
+    }
+}
