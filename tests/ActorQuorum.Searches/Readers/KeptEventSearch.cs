@@ -38,6 +38,12 @@ internal sealed class KeptEventSearch(Random random)
                 random.Pick(_tags));
         }
 
+        foreach (var tag in _tags)
+        {
+            await new ProjectionAdmin(_journal.Connect()).RemoveAsync($"view{tag}", default);
+            (await ReadAsync(tag)).Kept.ShouldBeEmpty();
+        }
+
         if (fills) await FillAsync();
     }
 
@@ -93,9 +99,20 @@ internal sealed class KeptEventSearch(Random random)
     {
         var (before, former) = await ReadAsync(tag);
         var id = random.Pick(_journal.Events).Id;
+        if (former.Count > 0 && random.OneIn(2)) id = random.Pick(former).PersistenceId;
+        var isNeeded = former.Exists(found => found.PersistenceId == id && IsAhead(before, id, found.Offset));
+        (await KeptEvents.ListWaitingAsync(_journal.Connect(), id, default)).Contains(before.Name).ShouldBe(isNeeded);
+        var slices = SliceRange.ForWorker(random.Next(2), 2);
+        (await new KeptEvents(Part, before.Name).ReadAsync(new(Part.Other), slices, 0, long.MaxValue, default)).Count
+            .ShouldBe(former.Count(found => slices.Contains(SliceRange.GetSlice(found.PersistenceId))));
+
+        await KeptEvents.EraseAsync(Part, KeyName.Of(id), revision: 1, default);
+        var (counted, spared) = await ReadAsync(tag);
+        spared.Count.ShouldBe(former.Count, "the late erasure of an earlier life deletes nothing");
         await _journal.EraseAsync(id);
         var (after, kept) = await ReadAsync(tag);
         kept.Select(found => found.Offset).ShouldBe(former.Where(found => found.PersistenceId != id).Select(found => found.Offset));
+        (after.CopyErasures - counted.CopyErasures).ShouldBe(isNeeded ? 2 : 0, "it rises before and after the copies are deleted");
         (after.Account.Erasures > before.Account.Erasures).ShouldBe(before.Slot.MaxKeptBytes > 0);
     }
 
