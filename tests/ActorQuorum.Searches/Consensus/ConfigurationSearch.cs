@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Tests.Harness;
 using ActorQuorum.Tests.Searches;
+using static ActorQuorum.Core.Tests.Harness.Changes;
 
 namespace ActorQuorum.Searches.Consensus;
 
@@ -65,7 +66,7 @@ internal static class ConfigurationSearch
             else if (log.Count == 1 || random.OneIn(2))
             {
                 var members = new Membership([self]).With([new(new(2), 0) { Session = log.Count }]);
-                log.Add((Changes.CreateConfigEntry(log.Count, log.Count, members), members, log.Count == 1 ? [self] : log[^1].Founders));
+                log.Add((CreateConfigEntry(log.Count, log.Count, members), members, log.Count == 1 ? [self] : log[^1].Founders));
             }
             else
             {
@@ -105,7 +106,7 @@ internal static class ConfigurationSearch
     private static void Forward(Random random)
     {
         int[] ids = [.. Enumerable.Range(1, random.Pick(0, 2, 64, 65))];
-        var bytes = random.Pick<MembershipChange>(Changes.Attach(ids), Changes.Learn(ids), Changes.Promote(ids), Changes.Detach(ids))
+        var bytes = random.Pick<MembershipChange>(Attach(ids), Learn(ids), Promote(ids), Detach(ids))
             .Encode();
         Assert.Equal(ids.Length <= 64, MembershipChange.TryDecode(bytes, out _));
         var malformed = random.Pick<byte[]>(bytes[..^1], bytes[..Math.Min(3, bytes.Length - 1)], [.. bytes, 0]);

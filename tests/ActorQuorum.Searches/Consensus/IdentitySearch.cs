@@ -4,6 +4,7 @@ using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Tests.Harness;
 using ActorQuorum.Tests.Searches;
+using static ActorQuorum.Core.Tests.Harness.Changes;
 
 namespace ActorQuorum.Searches.Consensus;
 
@@ -98,7 +99,7 @@ internal static class IdentitySearch
         var snapshot = new SnapshotMetadata(2, 1, bound, founders.Voters);
         var beat = new Received(new Heartbeat(0, leader, s_self.Id, 1, 1, CommitIndex: 2, Round: 1));
         var append = new AppendEntries(
-            0, leader, s_self.Id, 1, 1, 0, 0, [Changes.CreateConfigEntry(1, 1, founders), Changes.CreateConfigEntry(2, 1, bound)], 0);
+            0, leader, s_self.Id, 1, 1, 0, 0, [CreateConfigEntry(1, 1, founders), CreateConfigEntry(2, 1, bound)], 0);
         var written = new Persisted(2, 0, 1);
         var events = random.Pick<RaftInput[]>(
             [beat], [new Received(append), beat, written], [new Received(append), written, beat],
@@ -127,7 +128,7 @@ internal static class IdentitySearch
         var hasLog = !random.OneIn(3);
         var node = new LoneCore(
             LoneCore.CreateOptions(random, random.Next(1, 4)),
-            new(new(1, MemberId.None, true, founders), hasLog ? [Changes.CreateConfigEntry(1, 1, drawn)] : []));
+            new(new(1, MemberId.None, true, founders), hasLog ? [CreateConfigEntry(1, 1, drawn)] : []));
         var voters = hasLog ? drawn.Voters : founders;
         var ids = voters.Select(voter => voter.Id).ToList();
         Assert.Equal(HardState.ComputeFingerprint(founders), node.Core.ProvenFounding);

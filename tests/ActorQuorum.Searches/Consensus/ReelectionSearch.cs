@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Tests.Harness;
 using ActorQuorum.Tests.Searches;
+using static ActorQuorum.Core.Tests.Harness.Changes;
 using static ActorQuorum.Searches.Consensus.LoneCore;
 
 namespace ActorQuorum.Searches.Consensus;
@@ -21,7 +22,7 @@ internal sealed class ReelectionSearch
     private ReelectionSearch(Random random)
     {
         _random = random;
-        var members = Changes.Joint(random.OneIn(3) ? [1, 2] : [], [1, 2, 3])
+        var members = Joint(random.OneIn(3) ? [1, 2] : [], [1, 2, 3])
             .With([new(new(4), 0) { Session = 1, Timeout = TimeSpan.FromMilliseconds(PromotionTime) }]);
         _node = new(
             LoneCore.CreateOptions(random, 3), CoreCluster.Founded(3, 1, 1, 1) with { Snapshot = new(1, 1, members, CoreCluster.View(3)) });
@@ -87,7 +88,7 @@ internal sealed class ReelectionSearch
         Acknowledge(last - 1);
         Pass(_random.Pick(0, 50, 400));
         Receive(new Introduction(0, new(3), Core.Self, Core.Term, 9999, FoundingPhase.Gathering, []));
-        Assert.Equal(MembershipRefusal.NotReady, _node.Turn(new ChangeMembers(0, Changes.Learn(5))).ChangesRefused.Single().Refusal);
+        Assert.Equal(MembershipRefusal.NotReady, _node.Turn(new ChangeMembers(0, Learn(5))).ChangesRefused.Single().Refusal);
         Assert.Empty(_node.Turn(new Read(++_request) { Witness = new(s_other.Id, s_other.Incarnation, Core.Term) }).Reads);
         Assert.Equal((last, committed, true), (Core.Log.LastIndex, Core.CommitIndex, Core.AcceptsProposals));
         var round = Acknowledge(last).Messages.OfType<Heartbeat>().Max(beat => beat.Round);
@@ -123,7 +124,7 @@ internal sealed class ReelectionSearch
         Assert.Equal(reads, Receive(reply).Refused.Select(refused => refused.RequestId).Order());
         Assert.True(Core.Role == Role.Follower && !Core.AreAllVotersHealthy(_node.Time));
         _node.CheckFullTimeout();
-        Assert.Equal(MembershipRefusal.NotLeader, _node.Turn(new ChangeMembers(0, Changes.Learn(5))).ChangesRefused.Single().Refusal);
+        Assert.Equal(MembershipRefusal.NotLeader, _node.Turn(new ChangeMembers(0, Learn(5))).ChangesRefused.Single().Refusal);
         _node.Sync();
     }
 

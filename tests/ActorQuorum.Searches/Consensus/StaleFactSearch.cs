@@ -4,6 +4,7 @@ using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Tests.Harness;
 using ActorQuorum.Tests.Searches;
+using static ActorQuorum.Core.Tests.Harness.Changes;
 using static ActorQuorum.Searches.Consensus.LoneCore;
 
 namespace ActorQuorum.Searches.Consensus;
@@ -22,10 +23,10 @@ internal static class StaleFactSearch
     private static void Restart(Random random)
     {
         var count = random.Next(1, 6);
-        var all = Enumerable.Range(0, 6).Select(at => Changes.Joint([], [random.Pick(1, 2), 3 + at])).ToList();
+        var all = Enumerable.Range(0, 6).Select(at => Joint([], [random.Pick(1, 2), 3 + at])).ToList();
         var index = random.Next(1, 6);
         var snapshot = new SnapshotMetadata(index, random.Pick(1, 1, 2), all[index], CoreCluster.View(3));
-        var entries = Enumerable.Range(1, count).Select(at => Changes.CreateConfigEntry(at, 1, all[at])).ToList();
+        var entries = Enumerable.Range(1, count).Select(at => CreateConfigEntry(at, 1, all[at])).ToList();
         var disk = CoreCluster.Founded(3, 2) with { Entries = entries, Snapshot = snapshot };
         var core = new LoneCore(LoneCore.CreateOptions(random, 3), disk).Core;
         var last = snapshot.Term == 1 ? Math.Max(count, index) : index;
