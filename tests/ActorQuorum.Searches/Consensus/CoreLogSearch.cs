@@ -17,6 +17,7 @@ internal sealed class CoreLogSearch(Random random)
     private readonly List<Entry> _all = [Logs.CreateEntry(0, 0)];
 
     private (int From, int Last, int SizeBytes) _wanted;
+    private (ImmutableArray<Entry> Entries, int Cuts) _slice;
     private RaftLog _log = new([]);
     private int _base;
     private int _durable;
@@ -125,7 +126,11 @@ internal sealed class CoreLogSearch(Random random)
         var fitting = _all[from..(last + 1)]
             .FindAll(entry => entry.Index == from || GetSize(from - 1, (int)entry.Index) <= _wanted.SizeBytes);
         var taken = Take();
-        Assert.True(taken.SequenceEqual(from >= _log.FirstLoadedIndex ? fitting : fitting.Take(taken.Length)));
+        var isLoaded = from >= _log.FirstLoadedIndex;
+        if (isLoaded && taken != _slice.Entries) _slice = (taken, _cuts);
+
+        // A reused slice can end early, if a smaller entry has replaced the one that did not fit.
+        Assert.True(taken.SequenceEqual(isLoaded && _slice.Cuts == _cuts ? fitting : fitting.Take(taken.Length)));
         if (!taken.IsEmpty) return;
         var read = Assert.Single(_reads);
         if (random.OneIn(3)) return;
