@@ -190,7 +190,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             if (!id.IsEdited && id.Place.Record.Head > 0 && whole.Basis is { } made && made.SequenceNr <= id.Highest
                 && !await _reader.HasAsync(place, made, cancellationToken).AnyContext())
                 continue;
-            var fitted = whole.Basis?.SequenceNr > id.Highest ? null : whole.Basis;
+            var fitted = !isConfirmed && whole.Basis?.SequenceNr > id.Highest ? null : whole.Basis;
             if (id.IsEdited && !isConfirmed && fitted is { } mark) fitted = mark with { Writer = 0 };
             var manifest = whole with { Basis = fitted, Journal = router.Keys.Prefix, LongId = name.IsHashed ? persistenceId : "" };
             var saver = new SnapshotSaver(snapshots);

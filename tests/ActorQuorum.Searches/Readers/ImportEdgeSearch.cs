@@ -51,7 +51,7 @@ internal sealed class ImportEdgeSearch(Random random)
         var fits = isRepeated ? basis != ToMark(number, "other") : basis == ToMark(number) && number >= Math.Max(1, deletedTo);
         import.Snapshots.ShouldBe(fits ? 1 : 0);
         import.IncompleteIds.ShouldBeEmpty();
-        if (isRepeated) _site.List("s").Select(entry => SnapshotManifest.Decode(entry).Basis).ShouldBe(fits ? [basis] : []);
+        _site.List("s").Select(entry => SnapshotManifest.Decode(entry).Basis).ShouldBe(fits ? [basis] : []);
     }
 
     /// <summary>An edited id keeps the oldest snapshot that replaces its deleted events, even if that one's last event is gone.</summary>
