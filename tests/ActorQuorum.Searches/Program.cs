@@ -14,8 +14,8 @@ var hasPassed = args switch
     ["changes", var seed, .. { Length: <= 1 } count] =>
         await new ChangeTrial((int)Parse(seed), (int)Parse(count.FirstOrDefault(Changes))).RunAsync(),
     ["serve"] => SearchProcess.Serve(),
-    ["new", var first] => Run(ModelSearches.ForSeed(Parse(first)).Concat(
-        Search.Runs.SelectMany(runs => Search.ForSeeds(runs.Kind, Parse(first), 1 + (runs.Seeds / StandardSeedsPerNew))))),
+    ["new", var first] => Run(DrawNew(Parse(first), Search.Runs.Select(runs => (runs.Kind, 1 + (runs.Seeds / StandardSeedsPerNew))))),
+    ["new", var first, var count] => Run(DrawNew(Parse(first), Search.Runs.Select(runs => (runs.Kind, (int)Parse(count))))),
     [ModelSearches.Kind, var seed] => Run(ModelSearches.ForSeed(Parse(seed))),
     [var kind, var first, .. { Length: <= 1 } count] when Search.Runs.Any(runs => runs.Kind == kind) =>
         Run(Search.ForSeeds(kind, Parse(first), (int)Parse(count.FirstOrDefault("1")))),
@@ -24,6 +24,9 @@ var hasPassed = args switch
 return hasPassed ? 0 : 1;
 
 static ulong Parse(string text) => ulong.Parse(text, CultureInfo.InvariantCulture);
+
+static IEnumerable<Search> DrawNew(ulong first, IEnumerable<(string Kind, int Count)> kinds) =>
+    ModelSearches.ForSeed(first).Concat(kinds.SelectMany(runs => Search.ForSeeds(runs.Kind, first, runs.Count)));
 
 static bool Run(IEnumerable<Search> searches)
 {
@@ -40,7 +43,7 @@ static bool Explain()
     Console.Error.WriteLine($"""
         KIND SEED [COUNT]     runs seeds of one kind: {string.Join(", ", Search.Runs.Select(runs => runs.Kind))}
         models SEED           runs each comparison with a model on that seed
-        new SEED              runs a few seeds of every kind
+        new SEED [COUNT]      runs seeds of every kind, by default a few
         reach [FILE]          measures the branches that the standard searches run, or reads them from coverlet's file
         changes SEED [COUNT]  draws changes of the code, {Changes} by default, and runs the standard searches on them
         """);

@@ -20,6 +20,9 @@ namespace ActorQuorum.Searches;
 /// <summary>One seed of a simulated run, or one comparison with a model on random inputs. It throws if a check fails.</summary>
 internal sealed record Search(string Kind, string Name, Action Run)
 {
+    /// <summary>This kind turns on events of the runtime, which would add to the allocations that other searches count.</summary>
+    private const string LoneKind = "indexbuffers";
+
     /// <summary>Ends a run that would never end. A search takes seconds, but CI gives it a low priority.</summary>
     private static readonly TimeSpan s_maxTime = TimeSpan.FromMinutes(30);
 
@@ -67,13 +70,15 @@ internal sealed record Search(string Kind, string Name, Action Run)
         .Select(seed => new Search(kind, $"{kind} {seed}", () => Runs.Single(runs => runs.Kind == kind).Run(seed)));
 
     /// <summary>Uses all processors. Returns the failures.</summary>
-    public static List<string> RunAll(IEnumerable<Search> searches, Action<string> report)
+    public static List<string> RunAll(List<Search> searches, Action<string> report)
     {
-        ConcurrentQueue<Search> waiting = new(searches);
+        ConcurrentQueue<Search> waiting = new(searches.Where(search => search.Kind != LoneKind));
         ConcurrentQueue<string> failures = [];
         var threads = Enumerable.Range(0, Environment.ProcessorCount).Select(_ => new Thread(Work)).ToList();
         threads.ForEach(thread => thread.Start());
         threads.ForEach(thread => thread.Join());
+        searches.FindAll(search => search.Kind == LoneKind).ForEach(waiting.Enqueue);
+        Work();
         return [.. failures];
 
         void Work()

@@ -85,6 +85,9 @@ internal sealed class ProjectionChecks
         }
         catch (UnknownOffsetException unknown) when (unknown is { ResumeOffset: 0, ResumeText: { } text })
         {
+            var resume = JournalPosition.Parse(text)!;
+            var skipsEvent = batch.Exists(found => found.Offset <= resume.GetOffset(found.Cluster));
+            Require(!skipsEvent, "ProjectionsMissNothing", $"the advice to continue from {text} skips an event that is not stored");
             _handOffset = text;
         }
 

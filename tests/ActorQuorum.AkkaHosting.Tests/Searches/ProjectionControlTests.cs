@@ -1,16 +1,7 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
-using ActorQuorum.Journals.Projections;
-using ActorQuorum.Journals.Slicing;
-using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.Stores;
-using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Hosting;
-using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

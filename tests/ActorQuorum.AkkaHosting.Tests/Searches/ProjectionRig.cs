@@ -1,5 +1,4 @@
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
