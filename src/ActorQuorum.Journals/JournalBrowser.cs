@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.History;
@@ -41,6 +42,10 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
         }
     }
 
+    /// <summary>Lists the ids that began in another cluster.</summary>
+    public IAsyncEnumerable<KeyName> ListMovedIdsAsync() => reader.ReadPagesAsync(GetKeys('h'), 1, default).SelectMany(page => page)
+        .Where(IsMoved).Select(entry => KeyName.FromKey(entry.Key.Span[keys.Key('h').Length..]));
+
     public async Task<IdSummary> SummarizeAsync(string persistenceId)
     {
         var id = KeyName.Of(persistenceId);
@@ -61,6 +66,19 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
         }
 
         return (count, sizeBytes);
+    }
+
+    private static bool IsMoved(KeyValue record)
+    {
+        try
+        {
+            return IdRecord.Decode(record).Earlier is not null;
+        }
+        catch (InvalidDataException)
+        {
+            // Whoever needs this record reports the damage.
+            return false;
+        }
     }
 
     private KeyInterval GetKeys(char kind, KeyName id = default) => PersistenceKeys.WithPrefix(keys.Key(kind, id.Span));

@@ -28,6 +28,10 @@ internal sealed record Search(string Kind, string Name, Action Run)
 
     private static readonly TimeSpan s_journalTime = TimeSpan.FromSeconds(15);
 
+    /// <summary>Seeds that have found a bug of the product.</summary>
+    private static readonly (string Kind, ulong Seed)[] s_pastFailures =
+        [("exports", 9000), ("exports", 9006), ("exports", 9019), ("heldwrites", 9001)];
+
     /// <summary>Each kind of run, and the number of its seeds in the standard set.</summary>
     public static (string Kind, int Seeds, Action<ulong> Run)[] Runs { get; } =
     [
@@ -59,6 +63,7 @@ internal sealed record Search(string Kind, string Name, Action Run)
     public static List<Search> Standard =>
     [
         .. ModelSearches.Standard.Concat(Runs.SelectMany(runs => ForSeeds(runs.Kind, first: 1, runs.Seeds)))
+            .Concat(s_pastFailures.SelectMany(past => ForSeeds(past.Kind, past.Seed, count: 1)))
             .Where(search => search.IsChosen),
     ];
 

@@ -18,7 +18,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 {
     private const int IdsAtOnce = 16;
     private const int MaxAttempts = 10;
-    private const string UnknownText = "this is the SHA-256 hash of a long id that has only older snapshots. Export that id by its name";
+    private const string UnknownText = "this is the SHA-256 hash of a long id whose text is not stored. Export that id by its name";
 
     private readonly ChainReader _reader = new(router, isUrgent: false);
     private readonly Dictionary<string, Progress> _ids = [];
@@ -59,7 +59,8 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     private async Task AddIdsWithoutEventsAsync()
     {
         var hashed = _ids.Keys.Select(KeyName.Of).Where(id => id.IsHashed).Select(id => new Bytes(id.Memory)).ToHashSet();
-        await foreach (var id in new SlicedBrowser(snapshots.Router).ListSnapshotIdsAsync().AnyContext())
+        var ids = new SlicedBrowser(snapshots.Router).ListSnapshotIdsAsync().Concat(new SlicedBrowser(router).ListMovedIdsAsync());
+        await foreach (var id in ids.AnyContext())
         {
             if (id.IsHashed && hashed.Contains(new(id.Memory))) continue;
             if ((id.Text ?? await FindLongIdAsync(id).AnyContext()) is { } text) _ids.TryAdd(text, new());
@@ -105,14 +106,14 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             if (isSameLife) isSameLife = await _reader.HasAsync(place, progress.SnapshotBasis, cancellationToken).AnyContext();
             var chain = await _reader.FindChainAsync(place, 1, record.Head, cancellationToken).AnyContext();
             if ((!isSameLife && !chain.HasLoss) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
-            if (await HasReturnedAsync(place, chain, progress.First - 1, cancellationToken).AnyContext())
-                throw Fail(persistenceId, RecordErrors.Changed());
             await foreach (var page in _reader.ReadAsync(place.Id, After(chain, progress.Last.SequenceNr), cancellationToken).AnyContext())
                 foreach (var next in page)
                     yield return progress.Add(new(FoundEvent.NoOffset, persistenceId, next));
             await foreach (var snapshot in ReadSnapshotsAsync(persistenceId, place, progress, cancellationToken).AnyContext())
                 yield return snapshot;
 
+            if (await HasReturnedAsync(place, chain, progress.GetMissingTo(record), cancellationToken).AnyContext())
+                throw Fail(persistenceId, RecordErrors.Changed());
             var later = await FindAsync(persistenceId, cancellationToken).AnyContext();
             var hasBegunAgain = later.Part.Name == place.Part.Name && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
 
@@ -232,8 +233,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 
         public long NewestSnapshot => Snapshots.DefaultIfEmpty(-1).Max();
 
-        /// <summary>The last event before the exported ones.</summary>
-        public long GetMissingTo(IdRecord record) => First == 0 ? record.Head : First - 1;
+        /// <summary>The last missing event. A restore can bring back earlier ones that were deleted with it.</summary>
+        public long GetMissingTo(IdRecord record) =>
+            First == 0 || (Last.SequenceNr < record.Head && NewestSnapshot >= record.Head) ? record.Head : First - 1;
 
         public bool Expects(FoundEvent found) => found.Event.SequenceNr is var number && number > Last.SequenceNr
             && Stretches!.Exists(next => next.Cluster == found.Cluster && number >= next.First && number <= next.Last);

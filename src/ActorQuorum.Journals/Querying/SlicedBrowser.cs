@@ -15,6 +15,14 @@ internal sealed class SlicedBrowser(JournalRouter router)
                 yield return id;
     }
 
+    /// <summary>The cluster in which such an id began no longer lists it if a restore has lost its events.</summary>
+    public async IAsyncEnumerable<KeyName> ListMovedIdsAsync()
+    {
+        foreach (var part in (await router.RequireAllAsync(CancellationToken.None).AnyContext()).Parts.Skip(1))
+            await foreach (var id in Open(part).ListMovedIdsAsync().AnyContext())
+                yield return id;
+    }
+
     public Task<IdSummary> SummarizeAsync(string persistenceId) => router.RunAsync(
         async view =>
         {

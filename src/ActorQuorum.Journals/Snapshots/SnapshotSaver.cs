@@ -51,7 +51,8 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
             var place = check is null ? null : await check().AnyContext();
             var isBesideRecord = place?.Part == owner;
             var conditions = isBesideRecord ? GetConditions(place!, actor?.Snapshot) : [];
-            var createdAt = await snapshots.Open(owner).TrySaveAsync(id, sequenceNr, whole, conditions, cancellationToken).AnyContext();
+            var createdAt = await snapshots.Open(owner)
+                .TrySaveAsync(id, sequenceNr, whole, conditions, isBesideRecord ? null : check, cancellationToken).AnyContext();
             if (check is not null && (createdAt is null || !isBesideRecord))
                 await CheckAgainAsync(owner, id, sequenceNr, createdAt, check).AnyContext();
             if (owner.IsMapped) await _router.VerifyAsync(owner, cancellationToken).AnyContext();

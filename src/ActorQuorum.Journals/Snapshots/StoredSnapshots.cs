@@ -18,15 +18,18 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
     public SnapshotUploads Uploads { get; } = new(part.Other, part.Keys, chunkBytes);
 
     /// <summary>Returns the revision that has created the snapshot's key, or null if a condition is false.</summary>
+    /// <remarks>It calls <paramref name="check"/> before it replaces a snapshot, which can belong to the id's next life.</remarks>
     public async Task<long?> TrySaveAsync(
-        KeyName id, long sequenceNr, SnapshotManifest whole, List<Compare> conditions, CancellationToken cancellationToken)
+        KeyName id, long sequenceNr, SnapshotManifest whole, List<Compare> conditions, Func<Task>? check,
+        CancellationToken cancellationToken)
     {
         var bytes = whole.Payload.Bytes;
 
         // A cluster without a share takes any transaction, and could not join again with that data.
         Compare[] isMember = part.IsMapped ? [Txn.Exists(_keys.Share)] : [];
         var txn = new TxnRequest { Compare = { conditions, isMember } };
-        if (bytes.Length <= Uploads.ChunkBytes) return await TryPublishAsync(txn, id, sequenceNr, whole, cancellationToken).AnyContext();
+        if (bytes.Length <= Uploads.ChunkBytes)
+            return await TryPublishAsync(txn, id, sequenceNr, whole, check, cancellationToken).AnyContext();
         var upload = new Guid([.. BitConverter.GetBytes(Scheduler.NewId()), .. BitConverter.GetBytes(Scheduler.NewId())]);
         long? createdAt = null;
         try
@@ -35,7 +38,7 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
             txn.Compare.Add(Txn.ModifiedAt(_keys.Upload(id), marked));
             txn.Success.Add(Txn.Delete(_keys.Upload(id)));
             var manifest = whole with { Payload = whole.Payload with { Bytes = [] }, Upload = upload, ChunkedBytes = bytes.Length };
-            createdAt = await TryPublishAsync(txn, id, sequenceNr, manifest, cancellationToken).AnyContext();
+            createdAt = await TryPublishAsync(txn, id, sequenceNr, manifest, check, cancellationToken).AnyContext();
             return createdAt;
         }
         finally
@@ -93,13 +96,15 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
 
     /// <summary>Writes the manifest, and deletes the chunks of a snapshot that it replaces. Usually there is none to read first.</summary>
     private async Task<long?> TryPublishAsync(
-        TxnRequest steps, KeyName id, long sequenceNr, SnapshotManifest manifest, CancellationToken cancellationToken)
+        TxnRequest steps, KeyName id, long sequenceNr, SnapshotManifest manifest, Func<Task>? check, CancellationToken cancellationToken)
     {
         var key = _keys.Snapshot(id, sequenceNr);
         steps.Success.Add(Txn.Put(key, manifest.Encode()));
         if (await TryCommitAsync(replaced: null).AnyContext() is { } createdAt) return createdAt;
         var (existing, _) = await new StoreReader(part.Other).GetAsync(key, cancellationToken).AnyContext();
-        return existing is null ? null : await TryCommitAsync(existing).AnyContext();
+        if (existing is null) return null;
+        if (check is not null) await check().AnyContext();
+        return await TryCommitAsync(existing).AnyContext();
 
         async Task<long?> TryCommitAsync(KeyValue? replaced)
         {

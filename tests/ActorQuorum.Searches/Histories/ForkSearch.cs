@@ -107,8 +107,7 @@ internal sealed class ForkSearch(Random random)
 
     private async Task CheckExportAsync(int[]? expected)
     {
-        // No list has an id of which only a moved record is left.
-        var (file, hasProblems) = await Site.Connect().ExportAsync(expected is null ? Id : random.Pick(Id, null));
+        var (file, hasProblems) = await Site.Connect().ExportAsync(random.Pick(Id, null));
         var state = await _history.ReadFileAsync(file);
         hasProblems.ShouldBe(state is null);
 

@@ -191,9 +191,8 @@ internal sealed class HeldWriteSearch(Random random, HeldWriteSearch.Work work, 
         actor.State.ShouldBe(_nextLife);
         (await process.QueryAsync()).Select(found => ListActor.GetSerial(found.Event)).ShouldBe(_nextLife);
 
-        // No transaction spans two clusters or prefixes, so a late save or a refused erasure can remove a snapshot of the next life.
-        var isSpread = Site.Keys.Length > 1 || Site.Clusters.Count > 1;
-        var mayLackSnapshot = (work == Work.Save && isSpread) || (work == Work.Erase && !hasSucceeded && Site.Keys.Length > 1);
+        // No transaction spans two prefixes, so a refused erasure can remove a snapshot of the next life.
+        var mayLackSnapshot = work == Work.Erase && !hasSucceeded && Site.Keys.Length > 1;
         if (!mayLackSnapshot) actor.Incarnation.Snapshot.ShouldNotBeNull();
     }
 

@@ -107,6 +107,9 @@ internal sealed class ExportSearch(Random random)
         }
 
         hasProblems.ShouldBe(!recovers, recovery.Exception?.Message);
+
+        // If only the hash of a long id is left, the export reports it, but its file cannot name the id.
+        if (hasProblems && _isWhole && KeyName.Of(_id).IsHashed && file.Count == 0) return;
         (copy?.State).ShouldBe(recovers ? (await recovery).State : null);
         copy?.Incarnation.Head.ShouldBe((await recovery).Incarnation.Head);
     }
