@@ -30,4 +30,4 @@ jobs:
           dotnet-version: 10.0.x
       # The proofs with real processes make their own namespaces.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - run: pwsh build.ps1 prove ${{ matrix.proofs }} "seed=$((GITHUB_RUN_NUMBER * 2000))"
+      - run: pwsh build.ps1 prove ${{ matrix.proofs }} "seed=$((GITHUB_RUN_NUMBER * 2003))"

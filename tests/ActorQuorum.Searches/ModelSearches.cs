@@ -17,7 +17,7 @@ internal static class ModelSearches
         where method.CustomAttributes.Any(trait => trait.ConstructorArguments is [{ Value: "Kind" }, { Value: "search" }])
         select method;
 
-    /// <summary>Returns one row of each test that takes a seed. FsCheck draws its own seeds in each run.</summary>
+    /// <summary>Returns one row of each test that takes a seed.</summary>
     public static IEnumerable<Search> ForSeed(ulong seed)
     {
         foreach (var method in Methods)

@@ -11,6 +11,8 @@ internal static class ReadProbe
     /// <summary>The start revision of a ping that a node answers only after <see cref="IsUpToDateAsync"/>.</summary>
     public const long StrictPing = -2;
 
+    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(100);
+
     /// <summary>Reads no key, so that an operator can still log in to a member whose keys differ.</summary>
     public static ReadOnlyMemory<byte> Barrier { get; } = Command.Encode(CommandKind.Alarm, new AlarmRequest(), Caller.Process);
 
@@ -29,10 +31,26 @@ internal static class ReadProbe
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            await node.QueryAsync(Barrier, Consistency.Linearizable, ended.Token).AnyContext();
+            // An overloaded node refuses the read. It is then enough that the node goes on applying writes.
+            var applied = node.Status.AppliedIndex;
+            while (!await TryReadAsync(node, ended.Token).AnyContext() && node.Status.AppliedIndex == applied)
+                await Task.Delay(s_pause, time, ended.Token).AnyContext();
             return true;
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
+    private static async Task<bool> TryReadAsync(IQuorumNode node, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await node.QueryAsync(Barrier, Consistency.Linearizable, cancellationToken).AnyContext();
+            return true;
+        }
+        catch (QuorumException error) when (error.Error == QuorumError.Overloaded)
         {
             return false;
         }

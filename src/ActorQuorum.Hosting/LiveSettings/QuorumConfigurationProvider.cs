@@ -179,6 +179,14 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
                 Show(state);
     }
 
+    /// <summary>A setting can also return within a document, which its former key would override.</summary>
+    private void DropReturned(LocalCopyState state)
+    {
+        var stored = new SettingNames(json).Read(state.Entries.Values, _prefixBytes, new HashSet<string>());
+        _lost = Array.FindAll(
+            _lost, entry => !state.Entries.ContainsKey(entry.Key) && !stored.ContainsKey(SettingNames.GetName(entry, _prefixBytes)));
+    }
+
     private void Show(LocalCopyState state)
     {
         if (state.Entries.Count == 0 && _shown is { Count: > 0 } && _source is { HasEnded: true })
@@ -191,7 +199,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         if (state.Entries == _shown) return;
         _shown = state.Entries;
         HashSet<string> warnings = [];
-        _lost = Array.FindAll(_lost, entry => !state.Entries.ContainsKey(entry.Key));
+        if (_lost.Length > 0) DropReturned(state);
         Data = _names.Read(_lost.Concat(state.Entries.Values), _prefixBytes, warnings);
         foreach (var warning in warnings.Except(_warnings)) Warn(warning);
         _warnings = warnings;

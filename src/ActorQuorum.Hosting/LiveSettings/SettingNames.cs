@@ -34,6 +34,9 @@ internal sealed class SettingNames(JsonSettings json)
     /// <summary>Whether the last read has met a document that it cannot take.</summary>
     public bool HasRefusedDocument { get; private set; }
 
+    public static string GetName(StoreEntry entry, int prefixBytes) =>
+        new Bytes(entry.Key.Memory[prefixBytes..]).ToString().Replace('/', ':').TrimStart(':');
+
     /// <summary>Whether a key has a plain value. An empty one that was created only as a folder for others does not count.</summary>
     public bool IsText(string name) => _texts.Contains(name);
 
@@ -49,7 +52,7 @@ internal sealed class SettingNames(JsonSettings json)
         var keys = new Dictionary<string, StoreEntry>(StringComparer.OrdinalIgnoreCase);
         foreach (var entry in entries)
         {
-            var name = new Bytes(entry.Key.Memory[prefixBytes..]).ToString().Replace('/', ':').TrimStart(':');
+            var name = GetName(entry, prefixBytes);
             if (keys.TryGetValue(name, out var hidden)) warnings.Add($"'{entry.Key}' hides '{hidden.Key}': delete one of them");
             if (name.Length > 0) keys[name] = entry;
             if (name is not ("" or [.., ':']) || !s_meantAsJson.IsMatch(ReadText(entry.Value))) continue;

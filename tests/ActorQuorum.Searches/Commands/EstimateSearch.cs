@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
@@ -110,5 +111,12 @@ internal sealed class EstimateSearch(Random random)
         using var reads = DiskReads.Forbid();
         rig.Store.View.IsExpensiveWrite(deletes).ShouldBeFalse();
         rig.Store.View.IsExpensiveWrite(Drive.Encode(Txns.Nested(Txns.Get("k", "l")))).ShouldBeTrue();
+        foreach (var target in Enum.GetValues<RangeRequest.Types.SortTarget>())
+        {
+            var page = Txns.Get("k", "l", random.Pick(0, 2));
+            page.RequestRange.Limit = random.Next(1, 10);
+            page.RequestRange.SortTarget = target;
+            rig.Store.View.IsExpensiveWrite(Drive.Encode(Txns.Nested(page))).ShouldBeTrue();
+        }
     }
 }

@@ -46,6 +46,8 @@ internal sealed class ReplaySearch(Random random, JournalSite site, JournalRoute
         var to = first > Last || !random.OneIn(3) ? Last : random.Pick(Array.FindAll(_numbers, number => number >= first));
         var wanted = _numbers.Intersect(PlantedId.Between(first, to)).ToArray();
         var change = DrawChange(first, to, hasGap: wanted.Length <= to - first);
+        if (isForeign && saved <= Last && random.OneIn(2))
+            change = ("a delete of the snapshot's events", true, () => _id.Delete(Cluster, saved, Mark));
         var lacksSnapshot = needsSnapshot && isSought && saved < _deletedTo;
         var works = change.IsHarmless && !isForeign && !lacksSnapshot && saved <= Last && importedTo <= Last;
         var description = $"{_id.Read(Cluster)}, snapshot {saved}, foreign: {isForeign}, to {to}, {change.Name}";

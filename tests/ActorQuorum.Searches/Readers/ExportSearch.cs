@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Platform;

@@ -117,6 +117,7 @@ public sealed class ClusterMarkTests
         await using var first = await ServedNode.StartAsync();
         await using var second = await ServedNode.StartAsync();
         await first.Store.PutAsync("settings/Where", "first").InTime();
+        await first.Store.PutAsync("settings/Shop/Discount", "10").InTime();
         await using var app = await Replica.StartAsync(null, builder =>
         {
             builder.Configuration.AddInMemoryCollection([new("ConnectionStrings:quorum", first.Connection)]);
@@ -134,8 +135,10 @@ public sealed class ClusterMarkTests
         app.Configuration["Where"].ShouldBe("first");
         provider.Problem.ShouldNotBeNull();
 
+        await second.Store.PutAsync("settings/Shop", """{"Discount": 20}""").InTime();
         await second.Store.PutAsync("settings/Where", "second").InTime();
         await Eventually.ShouldBeAsync(async () => app.Configuration["Where"] == "second", "the setting follows");
+        app.Configuration["Shop:Discount"].ShouldBe("20");
         provider.Problem.ShouldBeNull();
     }
 

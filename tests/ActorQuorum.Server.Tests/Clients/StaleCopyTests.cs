@@ -33,4 +33,34 @@ public sealed class StaleCopyTests
         copy.Current.IsCurrent.ShouldBeFalse();
         cluster.RunUntil(() => copy.Current is { IsCurrent: true, Entries.Count: 1 }, "the copy has the key");
     }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void An_overloaded_node_is_up_to_date_while_it_applies_writes(bool applies)
+    {
+        var cluster = new SimulatedCluster(nodes: 1, seed: 1);
+        cluster.RunUntilConverged();
+        var node = new OverloadedNode(cluster.Leader!.Actors!.View.Status, applies);
+
+        cluster.Run(program => ReadProbe.IsUpToDateAsync(node, TimeSpan.FromSeconds(2), program.Time, default)).ShouldBe(applies);
+    }
+
+    private sealed class OverloadedNode(NodeStatus status, bool applies) : IQuorumNode
+    {
+        private int _reads;
+
+        public NodeStatus Status => status with { AppliedIndex = applies ? _reads / 3 : 0 };
+
+        public Task Completion => throw new NotSupportedException();
+
+        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+            throw new NotSupportedException();
+
+        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        {
+            _reads++;
+            throw new QuorumException(QuorumError.Overloaded, "too many requests");
+        }
+    }
 }

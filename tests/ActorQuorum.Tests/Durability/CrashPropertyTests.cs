@@ -13,16 +13,17 @@ namespace ActorQuorum.Tests.Durability;
 [Trait("Row", "RP-7")]
 public sealed class CrashPropertyTests
 {
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
     [Trait("Length", "long")]
-    public void Recovery_returns_a_prefix_that_includes_all_flushed_records()
+    [InlineData(FixedCases.Seed)]
+    public void Recovery_returns_a_prefix_that_includes_all_flushed_records(ulong firstSeed)
     {
         Arbitrary<int[]> work = Gen.Choose(0, 9999).ArrayOf().Where(steps => steps.Length > 0).ToArbitrary();
         Arbitrary<ulong> seeds = Gen.Choose(1, int.MaxValue).Select(seed => (ulong)seed).ToArbitrary();
 
         Prop.ForAll(work, seeds, (steps, seed) => new CrashScenario(seed).Run(steps))
-            .Check(FixedCases.Config.WithMaxTest(400).WithEndSize(150));
+            .Check(FixedCases.From(firstSeed).WithMaxTest(400).WithEndSize(150));
     }
 
     /// <summary>Runs a log through many starts and crashes on the same disk.</summary>

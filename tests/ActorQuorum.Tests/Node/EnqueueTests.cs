@@ -18,7 +18,7 @@ public sealed class EnqueueTests
     [Fact]
     public async Task Concurrent_commands_are_applied_one_at_a_time()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3, AddAppender);
+        await using var cluster = await InMemoryCluster.StartAsync(3, AddAppender, electionTimeout: Leadership.SteadyTimeout);
         var answers = await Task.WhenAll(
             cluster.Nodes.SelectMany(node => Enumerable.Range(0, 20).Select(_ => node.EnqueueAsync("append", "x")))).InTime();
         answers.Select(answer => answer.Length).Order().ShouldBe(Enumerable.Range(1, 60));

@@ -108,9 +108,10 @@ public sealed class CompactionTests
         });
     }
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void Equal_stores_can_delete_old_versions_at_different_times()
+    [InlineData(FixedCases.Seed)]
+    public void Equal_stores_can_delete_old_versions_at_different_times(ulong firstSeed)
     {
         var script = Gen.ArrayOf(TxnScripts.Txn, 60);
         Prop.ForAll(script.ToArbitrary(), Gen.Choose(1, 30).ToArbitrary(), (txns, behind) =>
@@ -139,7 +140,7 @@ public sealed class CompactionTests
                 Compact(once, last + 1);
                 Digest(often).ShouldNotBe(Digest(once), "the state includes the compacted revision");
             }
-        }).Check(FixedCases.Config.WithMaxTest(40));
+        }).Check(FixedCases.From(firstSeed).WithMaxTest(40));
     }
 
     [Fact]

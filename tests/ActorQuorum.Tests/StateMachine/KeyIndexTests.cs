@@ -14,16 +14,17 @@ public sealed class KeyIndexTests
         Drop,
     }
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
     [Trait("Length", "long")]
-    public void Later_changes_do_not_affect_a_frozen_root()
+    [InlineData(FixedCases.Seed)]
+    public void Later_changes_do_not_affect_a_frozen_root(ulong firstSeed)
     {
         var operation = Gen.Frequency(
             (40, Gen.Constant(Operation.Put)), (30, Gen.Constant(Operation.Delete)),
             (2, Gen.Constant(Operation.Freeze)), (1, Gen.Constant(Operation.Drop)));
         var script = Gen.ArrayOf(from kind in operation from key in Keys.Many select (kind, key), 2500);
-        Prop.ForAll(script.ToArbitrary(), Replay).Check(FixedCases.Config.WithMaxTest(10));
+        Prop.ForAll(script.ToArbitrary(), Replay).Check(FixedCases.From(firstSeed).WithMaxTest(10));
     }
 
     [Theory]

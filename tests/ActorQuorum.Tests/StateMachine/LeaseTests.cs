@@ -153,10 +153,11 @@ public sealed class LeaseTests
         changes.Changes.ShouldHaveSingleItem().ShouldBe(new(LeaseChangeKind.Granted, 8, 5));
     }
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
     [Trait("Length", "medium")]
-    public void A_lease_has_exactly_the_keys_that_reference_it() =>
+    [InlineData(FixedCases.Seed)]
+    public void A_lease_has_exactly_the_keys_that_reference_it(ulong firstSeed) =>
         Prop.ForAll(
             Gen.ArrayOf(Gen.Frequency((3, AnyCommand), (1, TxnScripts.Txn.Select(txn => Command.Encode(CommandKind.Txn, txn)))), 80)
                 .ToArbitrary(),
@@ -173,7 +174,7 @@ public sealed class LeaseTests
                     .SelectMany(lease => store.Index.Current.GetLeaseKeys(lease))
                     .Select(key => $"{key.Lease} {Convert.ToHexString(key.Key)}")
                     .Order(StringComparer.Ordinal).ShouldBe(expected.Order(StringComparer.Ordinal));
-            }).Check(FixedCases.Config.WithMaxTest(200));
+            }).Check(FixedCases.From(firstSeed).WithMaxTest(200));
 
     private void Grant(long id)
     {

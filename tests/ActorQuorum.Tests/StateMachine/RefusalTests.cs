@@ -88,9 +88,10 @@ public sealed class RefusalTests
         RangeResponse.Parser.ParseFrom(keysOnly.Payload.Span).Count.ShouldBe(3);
     }
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void Random_bytes_never_cause_an_exception()
+    [InlineData(FixedCases.Seed)]
+    public void Random_bytes_never_cause_an_exception(ulong firstSeed)
     {
         var bytes = Gen.ArrayOf(Gen.Choose(0, 255).Select(value => (byte)value));
         var kinds = Gen.Choose(0, 6).Select(kind => (byte)kind);
@@ -98,13 +99,14 @@ public sealed class RefusalTests
         {
             _store.Apply(1, command);
             _store.View.Query(command);
-        }).Check(FixedCases.Config.WithMaxTest(3000));
+        }).Check(FixedCases.From(firstSeed).WithMaxTest(3000));
     }
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
     [Trait("Length", "medium")]
-    public void The_store_accepts_the_same_messages_as_the_generated_parser()
+    [InlineData(FixedCases.Seed)]
+    public void The_store_accepts_the_same_messages_as_the_generated_parser(ulong firstSeed)
     {
         var script =
             from message in Gen.ArrayOf(
@@ -133,6 +135,6 @@ public sealed class RefusalTests
                 (fields.MinModRevision, fields.MaxModRevision, fields.MinCreateRevision, fields.MaxCreateRevision).ShouldBe(
                     (expected.MinModRevision, expected.MaxModRevision, expected.MinCreateRevision, expected.MaxCreateRevision));
             }
-        }).Check(FixedCases.Config.WithMaxTest(20_000).WithEndSize(25));
+        }).Check(FixedCases.From(firstSeed).WithMaxTest(20_000).WithEndSize(25));
     }
 }

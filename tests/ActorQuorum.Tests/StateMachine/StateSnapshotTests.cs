@@ -21,10 +21,11 @@ public sealed class StateSnapshotTests
         (1, Gen.Choose(0, 60).Select(revision => Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }))),
         (1, LeaseTests.AnyCommand));
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
     [Trait("Length", "long")]
-    public void A_restored_store_equals_the_original_and_later_commands_keep_them_equal()
+    [InlineData(FixedCases.Seed)]
+    public void A_restored_store_equals_the_original_and_later_commands_keep_them_equal(ulong firstSeed)
     {
         var compacted = 0;
         Prop.ForAll(Gen.ArrayOf(s_command, 120).ToArbitrary(), Gen.ArrayOf(s_command, 40).ToArbitrary(), (before, after) =>
@@ -49,7 +50,7 @@ public sealed class StateSnapshotTests
             CompactAll(store);
             CompactAll(restored);
             CountStored(restored).ShouldBe(CountStored(store), "versions that were replaced before the snapshot are deleted after it, too");
-        }).Check(FixedCases.Config.WithMaxTest(60));
+        }).Check(FixedCases.From(firstSeed).WithMaxTest(60));
         compacted.ShouldBeGreaterThan(10);
     }
 
@@ -172,12 +173,13 @@ public sealed class StateSnapshotTests
             .Message.ShouldContain($"the state has format {Newer}");
     }
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void Damaged_data_throws_only_SnapshotDamagedException()
+    [InlineData(7)]
+    public void Damaged_data_throws_only_SnapshotDamagedException(int seed)
     {
         var whole = StateStream.Of(CreateStore(300)).Bytes;
-        var random = new System.Random(7);
+        var random = new System.Random(seed);
         for (var i = 0; i < 3_000; i++)
         {
             var damaged = whole.ToArray();

@@ -38,13 +38,14 @@ public sealed class StoreModelTests
     private static readonly Gen<IMessage> s_compact =
         from revision in Ranges.Revision select (IMessage)new CompactionRequest { Revision = revision };
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void The_store_gives_the_same_answers_as_the_model()
+    [InlineData(FixedCases.Seed)]
+    public void The_store_gives_the_same_answers_as_the_model(ulong firstSeed)
     {
         var script = Gen.ArrayOf(
             Gen.Frequency((24, s_put), (4, s_delete), (16, Ranges.Any.Select(range => (IMessage)range)), (1, s_compact)), 300);
-        Prop.ForAll(script.ToArbitrary(), Replay).Check(FixedCases.Config.WithMaxTest(60));
+        Prop.ForAll(script.ToArbitrary(), Replay).Check(FixedCases.From(firstSeed).WithMaxTest(60));
     }
 
     private static void Replay(IMessage[] script)

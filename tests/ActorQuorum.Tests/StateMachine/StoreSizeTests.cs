@@ -17,9 +17,10 @@ public sealed class StoreSizeTests
 {
     private const int ValueBytes = 1000;
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void The_size_is_exact_after_any_changes_and_compactions()
+    [InlineData(FixedCases.Seed)]
+    public void The_size_is_exact_after_any_changes_and_compactions(ulong firstSeed)
     {
         Prop.ForAll(Gen.ArrayOf(TxnScripts.Txn, 60).ToArbitrary(), Gen.Choose(1, 30).ToArbitrary(), (txns, behind) =>
         {
@@ -31,7 +32,7 @@ public sealed class StoreSizeTests
                 Compact(store, revision - behind);
                 store.Index.Current.Sizes.ShouldBe(RecountSizes(store));
             }
-        }).Check(FixedCases.Config.WithMaxTest(40));
+        }).Check(FixedCases.From(firstSeed).WithMaxTest(40));
     }
 
     [Fact]

@@ -90,7 +90,8 @@ public sealed class DiskStoreModelTests
     [InlineData(4000, 0)]
     [InlineData(4000, 64)]
     [Trait("Length", "long")]
-    public void Results_and_digests_are_the_same_as_in_memory(int cacheBytes, int inlineBytes)
+    public void Results_and_digests_are_the_same_as_in_memory(
+        int cacheBytes, int inlineBytes, ulong firstSeed = FixedCases.Seed)
     {
         var (forks, movedBytes) = (0, 0L);
         Prop.ForAll(Gen.ArrayOf(s_step, 300).ToArbitrary(), script =>
@@ -102,7 +103,7 @@ public sealed class DiskStoreModelTests
             pair.Disk.Memory.TakenBytes.ShouldBe(0);
             pair.Disk.Values.Damaged.Count.ShouldBe(0);
             (forks, movedBytes) = (forks + pair.Disk.Forks, movedBytes + pair.MovedBytes);
-        }).Check(FixedCases.Config.WithMaxTest(5));
+        }).Check(FixedCases.From(firstSeed).WithMaxTest(5));
         Math.Min(forks, movedBytes).ShouldBeGreaterThan(0, "the scripts miss the cache and move values");
     }
 
@@ -114,7 +115,8 @@ public sealed class DiskStoreModelTests
     [InlineData(1 << 20, 1 << 20, 2048, 16_000)]
 
     [Trait("Length", "long")]
-    public void Index_files_change_no_result_digest_or_size(int cacheBytes, int memoryBytes, int blockBytes, int segmentBytes)
+    public void Index_files_change_no_result_digest_or_size(
+        int cacheBytes, int memoryBytes, int blockBytes, int segmentBytes, ulong firstSeed = FixedCases.Seed)
     {
         var options = ValueRig.Options with
         {
@@ -130,7 +132,7 @@ public sealed class DiskStoreModelTests
             steps += pair.Steps;
             pair.Disk.Memory.TakenBytes.ShouldBe(0);
             (forks, movedBytes) = (forks + pair.Disk.Forks, movedBytes + pair.MovedBytes);
-        }).Check(FixedCases.Config.WithMaxTest(4));
+        }).Check(FixedCases.From(firstSeed).WithMaxTest(4));
         if (segmentBytes < 1000) steps.ShouldBeGreaterThan(0, "the scripts interrupt merges");
 
         Math.Min(forks, movedBytes).ShouldBeGreaterThan(0, "the scripts miss the cache and move values");

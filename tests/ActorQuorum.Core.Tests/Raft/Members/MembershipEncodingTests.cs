@@ -91,11 +91,12 @@ public sealed class MembershipEncodingTests
         MembershipChange.TryDecode([.. change, 0], out _).ShouldBeFalse();
     }
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void Decoding_corrupted_bytes_never_throws()
+    [InlineData(11)]
+    public void Decoding_corrupted_bytes_never_throws(ulong seed)
     {
-        var random = new SplitMix64(11);
+        var random = new SplitMix64(seed);
         for (var round = 0; round < 20_000; round++)
         {
             byte[][] all =

@@ -9,18 +9,20 @@ public sealed class KeyRightsTests
 {
     private static readonly byte[] s_last = [255, 255, 255, 255, 255];
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void An_interval_is_included_if_all_its_keys_are()
+    [InlineData(FixedCases.Seed)]
+    public void An_interval_is_included_if_all_its_keys_are(ulong firstSeed)
     {
         var interval = from key in Keys.Few from end in Keys.RangeEnd select new KeyInterval(key, end);
         var permissions = Gen.Choose(0, 6).SelectMany(count => Gen.ArrayOf(interval.Where(IsPermission), count));
-        Prop.ForAll(permissions.ToArbitrary(), interval.ToArbitrary(), Compare).Check(FixedCases.Config.WithMaxTest(5000));
+        Prop.ForAll(permissions.ToArbitrary(), interval.ToArbitrary(), Compare).Check(FixedCases.From(firstSeed).WithMaxTest(5000));
     }
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void A_set_of_keys_is_included_if_each_key_is()
+    [InlineData(FixedCases.Seed)]
+    public void A_set_of_keys_is_included_if_each_key_is(ulong firstSeed)
     {
         var interval = from key in Keys.Few from end in Keys.RangeEnd select new KeyInterval(key, end);
         var permissions = Gen.Choose(0, 6).SelectMany(count => Gen.ArrayOf(interval.Where(IsPermission), count));
@@ -29,7 +31,7 @@ public sealed class KeyRightsTests
         {
             new KeyRights(granted).Include(from => requested.Where(key => Keys.Order.Compare(key, from) >= 0).Min(Keys.Order))
                 .ShouldBe(requested.All(key => granted.Any(permission => Has(permission, key))));
-        }).Check(FixedCases.Config.WithMaxTest(5000));
+        }).Check(FixedCases.From(firstSeed).WithMaxTest(5000));
     }
 
     private static void Compare(KeyInterval[] granted, KeyInterval requested)

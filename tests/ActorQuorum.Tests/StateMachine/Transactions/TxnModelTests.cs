@@ -13,10 +13,11 @@ namespace ActorQuorum.Tests.StateMachine.Transactions;
 [Trait("Row", "RN-2")]
 public sealed class TxnModelTests
 {
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
     [Trait("Length", "long")]
-    public void Transactions_give_the_same_answers_and_errors_as_in_the_model()
+    [InlineData(FixedCases.Seed)]
+    public void Transactions_give_the_same_answers_and_errors_as_in_the_model(ulong firstSeed)
     {
         int executed = 0, refused = 0, queried = 0;
         Prop.ForAll(Gen.ArrayOf(TxnScripts.Txn, 60).ToArbitrary(), script =>
@@ -43,13 +44,14 @@ public sealed class TxnModelTests
                 (executed, refused, queried) =
                     (executed + (error is null ? 1 : 0), refused + (error is null ? 0 : 1), queried + (isQuery ? 1 : 0));
             }
-        }).Check(FixedCases.Config.WithMaxTest(60));
+        }).Check(FixedCases.From(firstSeed).WithMaxTest(60));
         Math.Min(executed, Math.Min(refused, queried)).ShouldBeGreaterThan(100, "the scripts reach all outcomes");
     }
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
-    public void A_transaction_whose_answer_is_too_large_changes_nothing()
+    [InlineData(FixedCases.Seed)]
+    public void A_transaction_whose_answer_is_too_large_changes_nothing(ulong firstSeed)
     {
         var rolledBack = 0;
         Prop.ForAll(Gen.ArrayOf(TxnScripts.Txn, 80).ToArbitrary(), script =>
@@ -77,16 +79,17 @@ public sealed class TxnModelTests
                 Compact(store, view.Revision - 5);
                 Compact(unbounded, view.Revision - 5);
             }
-        }).Check(FixedCases.Config.WithMaxTest(20));
+        }).Check(FixedCases.From(firstSeed).WithMaxTest(20));
         rolledBack.ShouldBeGreaterThan(20, "the scripts reach the limit");
 
         static string Digest(KeyValueStore store) => ContentDigest.Compute(store.View);
     }
 
-    [Fact]
+    [Theory]
     [Trait("Kind", "search")]
     [Trait("Length", "medium")]
-    public void The_store_accepts_the_same_transactions_as_the_generated_parser()
+    [InlineData(FixedCases.Seed)]
+    public void The_store_accepts_the_same_transactions_as_the_generated_parser(ulong firstSeed)
     {
         // Valid messages with one changed byte pass more checks than random bytes.
         var damaged =
@@ -100,7 +103,7 @@ public sealed class TxnModelTests
             var isMessage = TxnFields.Read(message, out _) != Refusal.MalformedMessage;
             isMessage.ShouldBe(Parses(message), Convert.ToHexString(message));
             (valid, invalid) = isMessage ? (valid + 1, invalid) : (valid, invalid + 1);
-        }).Check(FixedCases.Config.WithMaxTest(5000));
+        }).Check(FixedCases.From(firstSeed).WithMaxTest(5000));
         Math.Min(valid, invalid).ShouldBeGreaterThan(100);
 
         static byte[] Damage(byte[] message, int at, byte value)
