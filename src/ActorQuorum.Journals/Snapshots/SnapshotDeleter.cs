@@ -95,7 +95,10 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         var replacing = SnapshotCriteria.All with { MinSequenceNr = deletedTo };
         var replacements = await snapshots.ListLightAsync(view, _id, replacing, cancellationToken).AnyContext();
         if (replacements.Exists(listed => !criteria.Matches(listed.SequenceNr, listed.Manifest.Timestamp))) return;
-        if (!place.IsAtOwner)
+
+        // The slice can move on while it settles.
+        HashSet<string> settled = [];
+        while (!place.IsAtOwner && settled.Add(place.View.GetOwner(_id).Name))
         {
             await new RecordMover(journal).SettleSliceAsync(_id, cancellationToken).AnyContext();
             place = await IdPlace.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
