@@ -29,6 +29,8 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - run: dotnet test ActorQuorum.sln --filter 'Length!=long'
+      - if: runner.os == 'Linux'
+        run: pwsh build.ps1 prove reach fresh "seed=$((GITHUB_RUN_NUMBER * 1009))"
 
   standalone:
     strategy:

@@ -14,6 +14,9 @@ internal sealed class DiskContent
 
     private int _preparedEnd;
 
+    /// <summary>A power failure brings these zeros back, unless their removal was flushed.</summary>
+    private int _durablePreparedEnd;
+
     public int Length { get; private set; }
 
     public bool HasUnflushedBytes => Length > _durableLength;
@@ -42,6 +45,7 @@ internal sealed class DiskContent
         Grow(ref _durable, Length);
         _live.AsSpan(_dirtyFrom, Length - _dirtyFrom).CopyTo(_durable.AsSpan(_dirtyFrom));
         _durableLength = _dirtyFrom = Length;
+        _durablePreparedEnd = _preparedEnd;
     }
 
     /// <summary>
@@ -62,6 +66,7 @@ internal sealed class DiskContent
         Length = (int)Math.Min(length, Length);
         _durableLength = Math.Min(_durableLength, Length);
         _dirtyFrom = Math.Min(_dirtyFrom, Length);
+        _durablePreparedEnd = 0;
         // If the file grows again, the truncated part must read as zeros.
         _live.AsSpan(Length).Clear();
         _durable.AsSpan(_durableLength).Clear();
@@ -88,6 +93,7 @@ internal sealed class DiskContent
 
         _live = _durable.AsSpan(0, _durableLength).ToArray();
         Length = _dirtyFrom = _durableLength;
+        if (mode != CrashMode.KeepAll) _preparedEnd = Math.Max(_preparedEnd, _durablePreparedEnd);
         ExposePreallocated();
         Flush();
     }

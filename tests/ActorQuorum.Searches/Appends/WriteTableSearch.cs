@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Writes;
@@ -14,6 +15,7 @@ internal sealed class WriteTableSearch(Random random)
     {
         var search = new WriteTableSearch(new((int)seed));
         search.KeepLargeResults();
+        search.OverfillSession();
         for (var step = 0; step < 200; step++)
         {
             search.ReadSessions();
@@ -50,6 +52,18 @@ internal sealed class WriteTableSearch(Random random)
             Assert.False(writes.AddRepeat(random.Pick(late, numbered, keyed), index, result));
             writes.Keys.ForgetUpTo(index - random.Next(5));
         }
+    }
+
+    /// <summary>Writes arrive out of order. One whose result is dropped must not look new.</summary>
+    private void OverfillSession()
+    {
+        var table = new WriteSessions();
+        var numbers = Enumerable.Range(1, WriteSessions.MaxResultsPerSession + 1).ToArray();
+        random.Shuffle(numbers);
+        var writes = numbers.Select((number, since) => new WriteNumber(1, number, 0, since)).ToList();
+        foreach (var write in writes) table.Add(write, "", write.Since + 1, new(0, null, 1, default));
+        var dropped = writes.Where(write => write.Number <= WriteSessions.MaxResultsPerSession / 16);
+        Assert.DoesNotContain(dropped, write => table.IsNew(write, "", long.MaxValue));
     }
 
     private void ReadSessions()

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Searches;
@@ -25,7 +26,7 @@ internal sealed class BackupRenewalSearch(SimulatedCluster cluster, SimulatedPro
         for (var round = 0; round < 30; round++)
         {
             var search = new BackupRenewalSearch(cluster, holder);
-            cluster.Random.Pick<Action>(search.Hold, search.Hold, search.Hold, search.LoseGrant)();
+            cluster.Random.Pick<Action>(search.Hold, search.Hold, search.Hold, search.AnswerLate, search.LoseGrant)();
         }
     }
 
@@ -51,6 +52,23 @@ internal sealed class BackupRenewalSearch(SimulatedCluster cluster, SimulatedPro
             if (!next.IsAnswered) Assert.InRange(after.At - next.At, 0.005, 0.05);
         }
 
+        holder.Run(async _ => await lease.DisposeAsync());
+    }
+
+    /// <summary>The cluster counts from the request. So must the holder, however late the last answer arrives.</summary>
+    private void AnswerLate()
+    {
+        _failuresLeft = 0;
+        var delay = TimeSpan.FromMilliseconds(cluster.Random.Next(1000, 2000));
+        var time = holder.Run(async program => Scheduler.GetUrgent(program.Time)!);
+        var leases = new QuorumLeases(new PlayedLeases((kind, avoidsPool) => Answer(kind, avoidsPool) && (!avoidsPool || _renewals is [_]))
+        {
+            Deliver = deliver => time.CreateTimer(_ => deliver(), null, delay, Timeout.InfiniteTimeSpan),
+        });
+        var lease = holder.Run(program => RenewedLease.GrantAsync(leases, s_ttl, program.Time, TimeSpan.FromMinutes(1)));
+        cluster.BlockPool(holder, TimeSpan.FromSeconds(15));
+        cluster.RunUntil(() => lease.Lost.IsCancellationRequested, "the lease is lost", withinSeconds: 15);
+        Assert.InRange(cluster.Now.TotalSeconds - _renewals[0].At, s_ttl.TotalSeconds - 1, s_ttl.TotalSeconds);
         holder.Run(async _ => await lease.DisposeAsync());
     }
 

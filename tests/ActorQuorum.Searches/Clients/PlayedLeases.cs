@@ -9,7 +9,14 @@ internal sealed class PlayedLeases(Func<CommandKind, bool, bool> answers) : ISto
 {
     public QuorumException? Outage { get; init; }
 
-    public void AskWithoutPool(UrgentQuery query) => query.Done(Answer(query.Query, avoidsPool: true));
+    /// <summary>Delivers an answer that avoids the pool. It can do so later.</summary>
+    public Action<Action> Deliver { get; init; } = deliver => deliver();
+
+    public void AskWithoutPool(UrgentQuery query)
+    {
+        var answer = Answer(query.Query, avoidsPool: true);
+        Deliver(() => query.Done(answer));
+    }
 
     public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         Answer(command, avoidsPool: false) ?? throw new QuorumException(QuorumError.TimedOut, "no answer");

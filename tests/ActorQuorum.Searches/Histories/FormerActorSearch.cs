@@ -29,6 +29,7 @@ internal sealed class FormerActorSearch(Random random, JournalSite site, PluginP
         var site = new JournalSite(random) { Keys = [new("j")] };
         var process = site.Connect();
         for (var round = 0; round < 250; round++) await new FormerActorSearch(random, site, process).RunAsync();
+        for (var round = 0; round < 12; round++) await new FormerActorSearch(random, site, process).LoseEventAsync();
     });
 
     private async Task RunAsync()
@@ -59,6 +60,19 @@ internal sealed class FormerActorSearch(Random random, JournalSite site, PluginP
         var isProven = isVisible ? isSameLife : deletedTo == _known && (!_hasMark || later == earlier);
         (await reader.HasAsync(place, last, default)).ShouldBe(!_isErasing && (isSameLife || !isVisible));
         (await reader.ConfirmsAsync(place, last, default)).ShouldBe(!_isErasing && isProven);
+    }
+
+    /// <summary>A restore loses the last event between the check of a save and its commit.</summary>
+    private async Task LoseEventAsync()
+    {
+        _id.Append(Cluster, "recovered", PlantedId.Between(1, _known + 2));
+        var actor = await process.StartAsync(_id.Text);
+        site.OnCommand = (_, _) =>
+        {
+            site.OnCommand = null;
+            _id.LoseLastEvent(Cluster);
+        };
+        (await JournalSite.SucceedsAsync(actor.SaveAsync(actor.State))).ShouldBeFalse();
     }
 
     /// <summary>The actor's last write has failed, but may have been stored.</summary>
