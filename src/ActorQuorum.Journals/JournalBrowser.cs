@@ -76,7 +76,7 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
         }
         catch (InvalidDataException)
         {
-            // Whoever needs this record reports the damage.
+            // A read of that id reports the damage.
             return false;
         }
     }

@@ -104,7 +104,14 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
             place = await IdPlace.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
         }
 
+        if (!place.IsAtOwner)
+        {
+            throw new QuorumException(
+                QuorumError.UpgradeNeeded,
+                "the id could not recover without its last snapshot, because a cluster runs version 0.10. Upgrade it, and delete again");
+        }
+
         var release = new IdRelease(_id, place.Record.CreatedAt) { UnneededAt = deletedTo };
-        if (place.IsAtOwner) await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
+        await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
     }
 }

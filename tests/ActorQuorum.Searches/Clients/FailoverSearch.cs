@@ -149,7 +149,7 @@ internal sealed class FailoverSearch : TimeProvider, IEndpointOrder
         _failover.OnFailed(endpoint, failure);
     }
 
-    /// <summary>A new token mends only the refusal of a call, and a new number only that of a numbered write.</summary>
+    /// <summary>A new token fixes only the refusal of a call, and a new number only that of a numbered write.</summary>
     private string DrawText(CallFailure kind)
     {
         if (IsStream || kind == CallFailure.AnswerLost) return _random.Pick("failed", EtcdErrors.BadToken);

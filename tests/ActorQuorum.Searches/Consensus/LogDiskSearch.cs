@@ -8,7 +8,7 @@ using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches.Consensus;
 
-/// <summary>What a log asks of its disk, and what it must not expect of it: ordered deletions, or a second chance for a flush.</summary>
+/// <summary>A log must not expect its disk to order deletions, or to give a second chance for a flush.</summary>
 internal sealed class LogDiskSearch : IDisposable
 {
     private const string Folder = "/wal";

@@ -129,7 +129,19 @@ internal sealed class LifeSearch(Random random)
         var (criteria, from, to) = DrawCriteria(life);
         var process = _site.Connect();
         var actor = await process.StartAsync(life.Id);
-        await new SnapshotDeleter(process.Snapshots, life.Id, random.OneIn(2) ? actor.Incarnation : null).DeleteAsync(criteria, default);
+        var deleter = new SnapshotDeleter(process.Snapshots, life.Id, random.OneIn(2) ? actor.Incarnation : null);
+        try
+        {
+            await deleter.DeleteAsync(criteria, default);
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.UpgradeNeeded && life.DeletedTo > 0 && life.Snapshots.Max <= to)
+        {
+            // The record cannot move, so it goes on asking for the snapshot.
+            _site.Clusters.Values.ShouldContain(cluster => cluster.Level < FeatureLevel.IdRecords);
+            _repeatable.Clear();
+            return;
+        }
+
         life.Snapshots.RemoveWhere(number => number >= from && number <= to);
         _repeatable.Clear();
         if (random.OneIn(2)) return;

@@ -11,7 +11,7 @@ public sealed class StaleCopyTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void The_copy_of_a_follower_that_applies_nothing_is_stale(bool isEmbedded)
+    public void The_copy_of_a_follower_that_gets_only_heartbeats_is_stale(bool isEmbedded)
     {
         var cluster = new SimulatedCluster(nodes: 3, seed: 1);
         var entrance = new Entrance(cluster, EntranceKind.Direct);
@@ -26,11 +26,12 @@ public sealed class StaleCopyTests
         cluster.RunFor(TimeSpan.FromSeconds(3));
         copy.Current.IsCurrent.ShouldBeTrue();
 
-        follower.Machine.Clock.Process!.Stall(follower.Actors!.Context.Storage.Path, TimeSpan.FromSeconds(10));
+        cluster.Drop(message => message.To == follower.Name && message.Kind == "AppendEntries");
         cluster.Put(cluster.Leader!, "key", "");
         cluster.RunFor(TimeSpan.FromSeconds(6));
 
         copy.Current.IsCurrent.ShouldBeFalse();
+        cluster.Drop(null);
         cluster.RunUntil(() => copy.Current is { IsCurrent: true, Entries.Count: 1 }, "the copy has the key");
     }
 
