@@ -168,8 +168,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     {
         if (chain.Problem is { } problem)
         {
+            var goneTo = Math.Max(chain.LostTo, progress.GetMissingTo(record));
             if (progress.NewestSnapshot >= chain.LostTo)
-                return new ExportedRecord(persistenceId, new(chain.LostTo, Writer: 0), NeedsSnapshot: true, progress.Checksum);
+                return new ExportedRecord(persistenceId, new(goneTo, Writer: 0), progress.NewestSnapshot >= goneTo, progress.Checksum);
             return new ExportedLoss(persistenceId, Problems[persistenceId] = problem.Message);
         }
 

@@ -82,6 +82,14 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         return (await reads.ReadRecordAsync(_id, cancellationToken).AnyContext()).IsSnapshotBeside;
     }
 
+    /// <summary>Returns a former cluster's record that asks for a snapshot, if the id was continued without that record.</summary>
+    private async Task<IdRecord?> FindUnmovedAsync(JournalRouter journal, IdPlace place, CancellationToken cancellationToken)
+    {
+        if (place.Record.Earlier is not null || place.Part.Share?.IsSettled(Slices.Of(_id)) != false) return null;
+        var reader = new ChainReader(journal, isUrgent: false);
+        return (await reader.FindChainAsync(place, 1, place.Record.Head, cancellationToken).AnyContext()).UnmovedRecord;
+    }
+
     /// <summary>Tells the record if the snapshots that replace its deleted events all go.</summary>
     private async Task ReleaseAsync(
         JournalView view, List<ListedSnapshot> doomed, SnapshotCriteria criteria, CancellationToken cancellationToken)
@@ -90,8 +98,10 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         var journal = actor?.Journal ?? (newest.Manifest.Basis is null ? _router : snapshots.GetJournal(newest.Manifest.Journal));
         var place = await IdPlace.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
         place = await new RecordMover(journal).CompleteAsync(place, cancellationToken).AnyContext();
-        var deletedTo = place.Record.DeletedTo;
-        if (!place.Record.NeedsSnapshot || newest.SequenceNr < deletedTo) return;
+        var unmoved = await FindUnmovedAsync(journal, place, cancellationToken).AnyContext();
+        var record = unmoved ?? place.Record;
+        var deletedTo = record.DeletedTo;
+        if (!record.NeedsSnapshot || newest.SequenceNr < deletedTo) return;
         var replacing = SnapshotCriteria.All with { MinSequenceNr = deletedTo };
         var replacements = await snapshots.ListLightAsync(view, _id, replacing, cancellationToken).AnyContext();
         if (replacements.Exists(listed => !criteria.Matches(listed.SequenceNr, listed.Manifest.Timestamp))) return;
@@ -104,7 +114,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
             place = await IdPlace.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
         }
 
-        if (!place.IsAtOwner)
+        if (!place.IsAtOwner || (unmoved is not null && place.Record.DeletedTo < deletedTo))
         {
             throw new QuorumException(
                 QuorumError.UpgradeNeeded,
