@@ -291,6 +291,11 @@ public sealed class DiskStoreModelTests
             while (watch.Read(changes, int.MaxValue, long.MaxValue) is not WatchState.UpToDate and var state)
                 state.ShouldBe(WatchState.Behind);
 
+            // At the compacted revision, only a key's last event is promised (docs/reference/etcd-api.md).
+            for (var i = changes.Count - 1; i > 0; i--)
+                if (changes[i].ModRevision == store.Compacted && changes[i].Key.SequenceEqual(changes[i - 1].Key))
+                    changes.RemoveAt(i - 1);
+
             return changes.ConvertAll(change => $"{Describe(change)} after {Describe(watch.GetPrevious(change))}");
 
             static string Describe(KeyVersion? version) => version is null
