@@ -7,6 +7,7 @@ using ActorQuorum.Server.Http;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -130,6 +131,9 @@ internal sealed class PortListener : IDisposable
             return;
         }
 
+        var isPlain = connection.Features.Get<ITlsConnectionFeature>() is null;
+        using var pings = isPlain ? new PingBatching(connection.Transport, TimeProvider.System) : null;
+        if (pings is not null) connection.Transport = pings;
         if (memory is not null)
         {
             connection.Features.Set<IMemoryPoolFeature>(memory);

@@ -1,0 +1,126 @@
+using System.IO.Pipelines;
+
+namespace ActorQuorum.Server.Buffers;
+
+/// <summary>
+/// Sends the answer to a ping together with the next frame, if pings come in quick succession. gRPC's client for Go pings after each
+/// response to size its window, and a packet for each answer would double the server's writes.
+/// </summary>
+/// <param name="transport">A plain connection. Its pipe accepts writes during a flush, but the stream of TLS does not.</param>
+/// <param name="time">Measures the delay.</param>
+internal sealed class PingBatching(IDuplexPipe transport, TimeProvider time) : PipeWriter, IDuplexPipe, IDisposable
+{
+    /// <summary>The longest wait for another frame. Pings that are further apart get their answers at once.</summary>
+    public static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(10);
+
+    private const int FrameBytes = 17;
+
+    private readonly PipeWriter _output = transport.Output;
+    private readonly Lock _gate = new();
+    private Memory<byte> _room;
+    private long _unflushedBytes;
+    private bool _beginsWithAnswer;
+    private long? _answeredAt;
+    private ITimer? _timer;
+    private bool _isTimerRunning;
+
+    /// <summary>While this is set, only a holder of the gate may use the output.</summary>
+    private volatile bool _isWaiting;
+
+    public PipeReader Input { get; } = transport.Input;
+
+    public PipeWriter Output => this;
+
+    public override bool CanGetUnflushedBytes => true;
+
+    public override long UnflushedBytes => _unflushedBytes;
+
+    /// <summary>The header of a PING frame with the flag ACK (RFC 9113 §6.7).</summary>
+    private static ReadOnlySpan<byte> AnswerHeader => [0, 0, 8, 6, 1, 0, 0, 0, 0];
+
+    public override Memory<byte> GetMemory(int sizeHint = 0)
+    {
+        EndWait();
+        _room = _output.GetMemory(sizeHint);
+        return _room;
+    }
+
+    public override Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
+
+    public override void Advance(int bytes)
+    {
+        if (_unflushedBytes == 0) _beginsWithAnswer = _room.Span.StartsWith(AnswerHeader);
+        _unflushedBytes += bytes;
+        _output.Advance(bytes);
+    }
+
+    public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
+    {
+        EndWait();
+        _room = default;
+        if (_beginsWithAnswer && _unflushedBytes == FrameBytes && TryBeginWait()) return default;
+        _unflushedBytes = 0;
+        return _output.FlushAsync(cancellationToken);
+    }
+
+    public override void CancelPendingFlush() => _output.CancelPendingFlush();
+
+    public override void Complete(Exception? exception = null)
+    {
+        EndWait();
+        _output.Complete(exception);
+    }
+
+    public void Dispose()
+    {
+        EndWait();
+        _timer?.Dispose();
+    }
+
+    private bool TryBeginWait()
+    {
+        var isFrequent = _answeredAt is { } previous && time.GetElapsedTime(previous) < MaxDelay;
+        _answeredAt = time.GetTimestamp();
+        if (!isFrequent) return false;
+
+        // The next flush never waits, also after the timer's. So Kestrel still notices a client that does not read.
+        _beginsWithAnswer = false;
+        lock (_gate)
+        {
+            _isWaiting = true;
+            _timer ??= time.CreateTimer(_ => OnTimer(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            if (!_isTimerRunning) _timer.Change(MaxDelay, Timeout.InfiniteTimeSpan);
+            _isTimerRunning = true;
+        }
+
+        return true;
+    }
+
+    private void EndWait()
+    {
+        if (!_isWaiting) return;
+        lock (_gate) _isWaiting = false;
+    }
+
+    private void OnTimer()
+    {
+        lock (_gate)
+        {
+            _isTimerRunning = false;
+            try
+            {
+#pragma warning disable CA2012 // A pipe allows only one waiter, and that is Kestrel's next flush.
+                if (_isWaiting) _ = _output.FlushAsync();
+#pragma warning restore CA2012
+            }
+#pragma warning disable CA1031 // The pipe throws the socket's error, and does so again at the next flush.
+            catch (Exception)
+#pragma warning restore CA1031
+            {
+                // An exception from a timer would end the process.
+            }
+
+            _isWaiting = false;
+        }
+    }
+}
