@@ -55,14 +55,14 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// Whether the votes are a majority only with a copy. An absent voter may then be the only one with an acknowledged entry. A majority
-    /// of copies can elect, because that is a cluster that has moved.
+    /// of copies can elect only in a cluster that is moving.
     /// </summary>
     private bool DependsOnCopy()
     {
         if (!IsCopy && _copies.Count == 0) return false;
         var members = _memberships.Latest;
         return !members.IsQuorum(id => HasGranted(id) && !RunsOnCopy(id))
-            && !members.IsQuorum(id => HasGranted(id) && RunsOnCopy(id))
+            && !(_options.IsMoving && members.IsQuorum(id => HasGranted(id) && RunsOnCopy(id)))
             && !OtherVoters().All(HasGranted);
 
         bool HasGranted(MemberId id) => _votes.GetValueOrDefault(id);

@@ -24,6 +24,9 @@ internal sealed record RaftOptions
     /// <summary>Whether the data directory is a copy, which may lack entries that this member has acknowledged.</summary>
     public bool IsCopy { get; init; }
 
+    /// <summary>Whether the operator is moving the whole cluster, and so vouches for the copies.</summary>
+    public bool IsMoving { get; init; }
+
     /// <summary>This member's name and addresses, which it sends to the leader.</summary>
     public MemberContact Contact { get; init; } = MemberContact.Unknown;
 

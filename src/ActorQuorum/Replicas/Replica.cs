@@ -146,6 +146,7 @@ internal sealed class Replica(
         Members = identity.IsJoining ? [] : [.. identity.Members.Select(member => member.Id).Order()],
         IsJoining = identity.IsJoining || storage.IsReset,
         IsCopy = Copy is not null,
+        IsMoving = options.PeerDialAddresses.Count > 0,
         Contact = ToContact(identity.Self),
         Contacts = identity.IsJoining ? [] : [.. identity.Members.Select(member => new Newcomer(member.Id, ToContact(member)))],
         Heartbeat = options.Election.Heartbeat,

@@ -24,7 +24,7 @@ public sealed class ElectionModelTests
             cluster.Run(TimeSpan.FromSeconds(3));
 
             var present = cluster.Nodes.Except(absent).ToList();
-            var mayElect = absent.Count == 0 || IsMajority(present.Except(copies)) || IsMajority(present.Intersect(copies));
+            var mayElect = absent.Count == 0 || IsMajority(present.Except(copies));
             if (!mayElect || copies.Count == 0) present.Exists(node => node.Role == Role.Leader).ShouldBe(mayElect);
             if (present.Find(node => node.Role == Role.Leader) is { } winner)
             {

@@ -60,14 +60,15 @@ internal static class FoundingSearch
         }
     }
 
-    /// <summary>A candidate needs a majority of originals, a majority of copies, or all votes.</summary>
+    /// <summary>A candidate needs a majority of originals, or all votes. In a move, a majority of copies is enough.</summary>
     private static void CountVotes(Random random)
     {
         int[] incoming = [.. Enumerable.Range(1, random.Next(2, 6))];
         int[] outgoing = random.OneIn(3) ? [.. Enumerable.Range(random.Next(1, 4), 3)] : [];
         var members = Core.Tests.Harness.Changes.Joint(outgoing, incoming);
+        var isMoving = random.OneIn(2);
         var node = new LoneCore(
-            LoneCore.CreateOptions(random, 3) with { IsCopy = random.OneIn(3) },
+            LoneCore.CreateOptions(random, 3) with { IsCopy = random.OneIn(3), IsMoving = isMoving },
             CoreCluster.Founded(3, 1) with { Entries = [new(1, 1, EntryKind.Configuration, members.Encode())] });
         node.AwaitPreVote();
         Dictionary<int, RequestVoteReply> votes = [];
@@ -82,7 +83,8 @@ internal static class FoundingSearch
                 vote with { IsPreVote = !vote.IsPreVote });
             if (sent == vote) votes[(int)voter.Id.Value] = vote;
             node.Turn(new Received(sent));
-            var wins = Elects(isCopy: false) || Elects(isCopy: true) || votes.Values.Count(v => v.IsGranted) == members.Members.Length;
+            var wins = Elects(isCopy: false) || (isMoving && Elects(isCopy: true))
+                || votes.Values.Count(v => v.IsGranted) == members.Members.Length;
             var loses = Most(incoming, v => !v.IsGranted) || Most(outgoing, v => !v.IsGranted);
             var next = role == Role.Candidate ? Role.Leader : Role.Candidate;
             Assert.Equal(wins ? next : loses ? Role.Follower : role, node.Core.Role);

@@ -13,12 +13,16 @@ public sealed class CopiedMemberTests
     [InlineData("c", true)]
     [InlineData("oc", true)]
     [InlineData("ooc", true)]
-    [InlineData("cc-", true)]
+    [InlineData("cc-", false)]
+    [InlineData("ccc", true)]
+    [InlineData("cc-", true, true)]
+    [InlineData("oc-", false, true)]
     [InlineData("oocc", true)]
     [InlineData("oooc-", true)]
-    public void A_copy_does_not_complete_a_majority_while_a_voter_is_absent(string voters, bool elects)
+    public void A_copy_does_not_complete_a_majority_while_a_voter_is_absent(string voters, bool elects, bool isMoving = false)
     {
-        var cluster = CoreCluster.Of(voters.Length, options => options with { IsCopy = voters[(int)options.Self.Value - 1] == 'c' });
+        var cluster = CoreCluster.Of(
+            voters.Length, options => options with { IsCopy = voters[(int)options.Self.Value - 1] == 'c', IsMoving = isMoving });
         for (var i = 0; i < voters.Length; i++) cluster[i + 1].IsUp = voters[i] != '-';
 
         cluster.Run(TimeSpan.FromSeconds(5));
