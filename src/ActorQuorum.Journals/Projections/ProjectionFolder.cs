@@ -28,6 +28,9 @@ internal sealed class ProjectionFolder
 {
     private const int MaxProblemLength = 2000;
 
+    private const string UnknownAfterRestore =
+        "It is new to a journal that was once restored. If it has run before that restore, rebuild its view, which can have lost events.";
+
     /// <summary>Begins the folders of other journals, which follow all other keys.</summary>
     private const char OtherJournals = '~';
 
@@ -154,6 +157,8 @@ internal sealed class ProjectionFolder
             var stored = await Registration.ReadAsync(part, plan.Name, stop).AnyContext();
             if (stored.RaftId != RaftId) continue;
             var (issued, _) = await new JournalQueries(part.Unqueued, part.Keys, isLive: false).ReadOffsetsAsync(stop).AnyContext();
+            var wasRestored = issued.ClusterId == RaftId && issued.Eras.Count(era => era.Mark != 0) > 1;
+            if (wasRestored && !plan.ContinuesAfterRestore) plan.Failed?.Invoke(new(UnknownAfterRestore));
             if (issued.ClusterId != 0) return issued.ClusterId;
         }
 
