@@ -134,6 +134,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             server.MonitoringAddresses.Select(ListenAddress.ForMonitoring), log, cancellationToken);
         var refusalLog = new RefusedConnectionLog(log, time);
         var tls = server.Tls is null ? null : new ClientTls(server.Tls, refusalLog, log, time) { Node = IServedNode.Of(node) };
+        if (tls?.Node?.Certificates?.DataDirectory is { } directory) tls.Files.KeepListsIn(directory);
         var maxConnections = ConnectionLimit.Find(limits.PendingRequests, DescriptorAccount.Process, log);
         var clients = new PortListener(limits, maxConnections, tls, refusalLog, loggers);
         var monitoring = new PortListener(limits, MaxMonitoringConnections, tls: null, refusalLog, loggers) { Memory = null };

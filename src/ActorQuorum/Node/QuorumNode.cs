@@ -48,7 +48,10 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         _options = services.Options;
         _admission = new(_options.Limits.PendingRequests, _options.Limits.PendingSizeBytes);
         _hashPace = new(_options.Snapshot.RateBytes, services.Time);
-        _certificates = new(_options.Name, () => Problems, TimeProvider.System);
+        _certificates = new(_options.Name, () => Problems, TimeProvider.System)
+        {
+            DataDirectory = _options.Storage == StorageKind.Disk ? _options.DataDirectory : null,
+        };
         if (_options.Backup.Directory is not null) _backups = new(_options, services.Files.GetFreeBytes, services.Time, log);
     }
 

@@ -121,26 +121,40 @@ public sealed class CertificateProblemTests : IDisposable
     [Trait("Kind", "search")]
     [InlineData(1)]
     [InlineData(2)]
-    public async Task Through_any_changes_of_the_files_only_the_newest_list_of_its_authority_decides_about_a_member(int seed)
+    public async Task Through_any_changes_and_restarts_only_the_newest_list_of_its_authority_decides_about_a_member(int seed)
     {
         var random = new Random(seed);
         using var second = DevelopmentAuthority.Create("second", s_start, s_start.AddDays(100));
         using var member = second.IssueForNode("n2", ["127.0.0.1"], s_start, s_start.AddDays(50));
+        if (seed % 2 == 0) _peerHost = null;
         Open();
         var isRevoked = false;
-        for (var step = 0; step < 15; step++)
+        var newest = 0;
+        for (var step = 0; step < 40; step++)
         {
             var signer = step == 0 ? _authority : new[] { _authority, _namesake, second }[random.Next(3)];
             var keepsFirst = step > 0 && random.Next(2) == 0;
-            if (signer == second) isRevoked = random.Next(2) == 0;
+            var isOutdated = signer == second && isRevoked && random.Next(3) == 0;
+            if (signer == second && !isOutdated)
+            {
+                isRevoked = random.Next(2) == 0;
+                newest = step;
+            }
+
             var first = keepsFirst ? _authority.Certificate.ExportCertificatePem() : "";
             Write("ca", $"{second.Certificate.ExportCertificatePem()}\n{first}");
             WriteCertificate(second);
-            WriteList(signer, signer == second && isRevoked ? member : null);
+            WriteList(signer, signer == second && isRevoked && !isOutdated ? member : null, isOutdated ? newest - 1 : step);
+            if (random.Next(2) == 0)
+            {
+                _port.Dispose();
+                Open();
+            }
+
             await CheckAsync();
 
             (_port.Loaded.JudgeMember(member, null).Refusal is not null).ShouldBe(isRevoked);
-            _problems.All.Any().ShouldBe(signer != second && (isRevoked || signer == _namesake || !keepsFirst));
+            _problems.All.Any().ShouldBe(isOutdated || (signer != second && (isRevoked || signer == _namesake || !keepsFirst)));
         }
     }
 
@@ -192,7 +206,7 @@ public sealed class CertificateProblemTests : IDisposable
         };
         _port = new(settings, _ => { }, _time);
         _port.Start();
-        _ = new NodeCertificates("n1", () => _problems, _time) { Peers = _port };
+        _ = new NodeCertificates("n1", () => _problems, _time) { DataDirectory = _folder.FullName, Peers = _port };
     }
 
     private async Task CheckAsync()
@@ -211,11 +225,12 @@ public sealed class CertificateProblemTests : IDisposable
         Write("certificate", $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}");
     }
 
-    private void WriteList(DevelopmentAuthority signer, X509Certificate2? revoked = null)
+    private void WriteList(DevelopmentAuthority signer, X509Certificate2? revoked = null, int minute = 0)
     {
         var list = new CertificateRevocationListBuilder();
         if (revoked is not null) list.AddEntry(revoked);
-        Write("list", PemEncoding.WriteString("X509 CRL", list.Build(signer.Certificate, 1, s_start.AddDays(9), HashAlgorithmName.SHA256)));
+        var bytes = list.Build(signer.Certificate, 1, s_start.AddDays(9), HashAlgorithmName.SHA256, null, s_start.AddMinutes(minute));
+        Write("list", PemEncoding.WriteString("X509 CRL", bytes));
     }
 
     private void Write(string name, string text)

@@ -10,6 +10,9 @@ internal sealed class NodeCertificates(string node, Func<ProblemBoard> getProble
 
     private readonly Lock _gate = new();
 
+    /// <summary>Null for a node in memory.</summary>
+    public string? DataDirectory { get; init; }
+
     /// <summary>Null while the port has no TLS.</summary>
     public PortTls? Clients
     {
@@ -38,6 +41,7 @@ internal sealed class NodeCertificates(string node, Func<ProblemBoard> getProble
 
     private void Follow(PortTls? port)
     {
+        if (DataDirectory is not null) port?.KeepListsIn(DataDirectory);
         port?.OnChecked = Report;
         Report();
     }

@@ -9,28 +9,26 @@ internal sealed class LoadedTls
 {
     private readonly PortTlsSettings _settings;
 
-    /// <summary>The lists of the file, and earlier ones that it has dropped. So a wrong file readmits nobody.</summary>
-    private readonly RevokedCertificates[] _lists;
-
     /// <summary>A member can list only the others' names. So its own name is required only if an earlier certificate had one.</summary>
     private readonly bool _listsItself;
 
     public LoadedTls(
         PortTlsSettings settings, SslStreamCertificateContext certificate, X509Certificate2Collection authorities,
-        RevokedCertificates? lists, LoadedTls? previous)
+        RevokedCertificates? lists, LoadedTls? previous, RevokedCertificates? saved = null)
     {
         _settings = settings;
         Certificate = certificate;
         Authorities = authorities;
         X509Certificate2[] signers = [.. authorities, .. certificate.IntermediateCertificates];
         var foreignIssuer = lists?.FindForeignIssuer(signers);
-        var dropped = lists?.FindDropped(previous?._lists ?? [], signers);
-        _lists = [.. new[] { lists, dropped }.OfType<RevokedCertificates>()];
+        var dropped = lists?.FindDropped(saved is null ? previous?.Lists ?? [] : [saved], signers);
+        Lists = [.. new[] { lists, dropped }.OfType<RevokedCertificates>()];
 
-        // A node that has started with a foreign list cannot know what the right one said. It refuses clients, but not members,
+        // A node that has only ever had a foreign list cannot know what the right one said. It refuses clients, but not members,
         // because the forgotten list of a former authority must not end the quorum.
-        var needsOwnList = foreignIssuer is not null && settings.PeerHost is null && (previous is null || previous.Rules.NeedsOwnList);
-        Rules = new(settings.Section, _lists, settings.CommonNames, settings.HostNames) { NeedsOwnList = needsOwnList };
+        var knowsNoList = saved is null && (previous is null || previous.Rules.NeedsOwnList);
+        var needsOwnList = foreignIssuer is not null && settings.PeerHost is null && knowsNoList;
+        Rules = new(settings.Section, Lists, settings.CommonNames, settings.HostNames) { NeedsOwnList = needsOwnList };
         _listsItself = previous is { _listsItself: true } || Rules.IsAllowed(certificate.TargetCertificate);
         Ends = [.. ListEnds()];
         Faults = [.. FindFaults(foreignIssuer, dropped?.FindTrustedIssuer(signers))];
@@ -41,6 +39,9 @@ internal sealed class LoadedTls
     public X509Certificate2Collection Authorities { get; }
 
     public HandshakeRules Handshake => _settings.Handshake;
+
+    /// <summary>The lists of the file, and earlier ones that it has dropped. So a wrong file readmits nobody.</summary>
+    public IReadOnlyList<RevokedCertificates> Lists { get; }
 
     public CertificateRules Rules { get; }
 
@@ -82,15 +83,15 @@ internal sealed class LoadedTls
             yield return new(
                 $"{list.Name} has a list of \"{foreignIssuer}\", which no authority in {authority.Name} has signed. "
                 + (_settings.PeerHost is null
-                    ? "A node that starts with it refuses each client whose authority has no list."
-                    : "A node that starts with it admits revoked members."),
+                    ? "A node without an earlier list refuses each client whose authority has no list."
+                    : "A node without an earlier list admits revoked members."),
                 $"Replace {list.Path} with the list of a trusted authority. If an intermediate one made it, add that to {authority.Path}.");
         }
         else if (droppedIssuer is not null && _settings.RevocationList is { } incomplete)
         {
             yield return new(
-                $"{incomplete.Name} has lost the list of \"{droppedIssuer}\". The next start would readmit what that list revokes.",
-                $"Put the lists of all authorities into {incomplete.Path}.");
+                $"{incomplete.Name} has lost the newest list of \"{droppedIssuer}\". Only nodes that have had it still obey it.",
+                $"Put the newest lists of all authorities into {incomplete.Path}. To readmit a certificate, issue a new list.");
         }
 
         if (!Handshake.Fits(Certificate.TargetCertificate))

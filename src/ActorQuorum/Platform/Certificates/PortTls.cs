@@ -24,6 +24,7 @@ internal sealed class PortTls : IDisposable
     private readonly ReloadedFiles<X509Certificate2Collection>? _authorities;
     private readonly ReloadedFiles<RevokedCertificates>? _lists;
     private volatile LoadedTls _loaded;
+    private volatile SavedRevocations? _saved;
     private ITimer? _timer;
 
     /// <param name="settings">The settings.</param>
@@ -56,6 +57,16 @@ internal sealed class PortTls : IDisposable
 
     /// <summary>Starts the periodic checks.</summary>
     public void Start() => _timer = _time.CreateTimer(state => _ = CheckAsync(), null, CheckPeriod, CheckPeriod);
+
+    /// <summary>Obeys the revocation lists that an earlier process has saved in a directory, and saves later ones there.</summary>
+    public void KeepListsIn(string directory)
+    {
+        if (_lists is null || _saved is not null) return;
+        var saved = new SavedRevocations(Path.Combine(directory, _settings.PeerHost is null ? "revoked-clients" : "revoked-members"));
+        if (saved.Read() is { } earlier) Apply(earlier);
+        saved.Save(_loaded);
+        _saved = saved;
+    }
 
     public void Dispose() => _timer?.Dispose();
 
@@ -97,6 +108,7 @@ internal sealed class PortTls : IDisposable
     private async Task CheckAsync()
     {
         await RefreshFilesAsync().ConfigureAwait(false);
+        _saved?.Save(_loaded);
         OnChecked?.Invoke();
     }
 
@@ -107,17 +119,18 @@ internal sealed class PortTls : IDisposable
             Threads = _threads,
         };
 
-    private LoadedTls Combine(LoadedTls? previous) =>
-        new(_settings, _certificate.Loaded, _authorities?.Loaded ?? [], _lists?.Loaded, previous);
+    private LoadedTls Combine(LoadedTls? previous, RevokedCertificates? saved = null) =>
+        new(_settings, _certificate.Loaded, _authorities?.Loaded ?? [], _lists?.Loaded, previous, saved);
+
+    private void Apply(RevokedCertificates? saved)
+    {
+        lock (_gate) _loaded = Combine(_loaded, saved);
+        foreach (var connection in _connections.Keys) connection.CloseIfRevoked();
+    }
 
     private void OnReload(Exception? failure)
     {
-        if (failure is null)
-        {
-            lock (_gate) _loaded = Combine(_loaded);
-            foreach (var connection in _connections.Keys) connection.CloseIfRevoked();
-        }
-
+        if (failure is null) Apply(saved: null);
         _onReload(failure);
     }
 

@@ -32,7 +32,7 @@ internal sealed class RevokedCertificates
             foreach (var block in CertificateFile.ReadBlocks(path, "X509 CRL", MaxFileBytes))
             {
                 var lists = new AsnReader(block, AsnEncodingRules.BER);
-                do _lists.Add(Read(lists.ReadSequence()));
+                do _lists.Add(Read(lists.PeekEncodedValue(), lists.ReadSequence()));
                 while (lists.HasData);
             }
         }
@@ -44,20 +44,25 @@ internal sealed class RevokedCertificates
 
     private RevokedCertificates(IEnumerable<RevocationList> lists) => _lists.AddRange(lists);
 
+    /// <summary>Returns the lists in DER format.</summary>
+    public IEnumerable<byte> Encode() => _lists.SelectMany(list => list.Encoded.ToArray());
+
     /// <summary>Returns the issuer of a list that one of the authorities has made, or null.</summary>
     public string? FindTrustedIssuer(IReadOnlyList<X509Certificate2> authorities) =>
         _lists.Find(list => authorities.Any(authority => IsFrom(list, authority)))?.Issuer;
 
     /// <summary>
     /// Returns the earlier lists that revoke something, and that these lists do not replace. Only a list of the same authority does that.
+    /// An older one must also revoke the same certificates.
     /// </summary>
     public RevokedCertificates FindDropped(IEnumerable<RevokedCertificates> earlier, IReadOnlyList<X509Certificate2> authorities)
     {
         var revoking = earlier.SelectMany(file => file._lists).Where(old => old.Serials.Count > 0);
-        return new(revoking.Where(old => !_lists.Exists(list => Replaces(list, old))));
+        var dropped = revoking.Where(old => !_lists.Exists(list => Replaces(list, old)));
+        return new(dropped.DistinctBy(old => Convert.ToHexString(old.Signature)));
 
         bool Replaces(RevocationList list, RevocationList old) => authorities.FirstOrDefault(known => IsFrom(old, known)) is { } authority
-            ? IsFrom(list, authority)
+            ? IsFrom(list, authority) && (list.IssuedAt >= old.IssuedAt || list.Serials.IsSupersetOf(old.Serials))
             : list.Issuer == old.Issuer;
     }
 
@@ -99,7 +104,7 @@ internal sealed class RevokedCertificates
 
     private static bool IsTime(Asn1Tag tag) => tag == Asn1Tag.UtcTime || tag == Asn1Tag.GeneralizedTime;
 
-    private static RevocationList Read(AsnReader signed)
+    private static RevocationList Read(ReadOnlyMemory<byte> encoded, AsnReader signed)
     {
         var signedBytes = signed.PeekEncodedValue();
         var list = signed.ReadSequence();
@@ -111,14 +116,16 @@ internal sealed class RevokedCertificates
         list.ReadSequence();
         var issuer = new X500DistinguishedName(list.ReadEncodedValue().Span).Name;
         if (!IsTime(list.PeekTag())) throw new AsnContentException();
+        var issuedAt = list.PeekTag() == Asn1Tag.UtcTime ? list.ReadUtcTime() : list.ReadGeneralizedTime();
         while (list.HasData && IsTime(list.PeekTag())) list.ReadEncodedValue();
         HashSet<BigInteger> serials = [];
         var entries = list.HasData && list.PeekTag() == Asn1Tag.Sequence ? list.ReadSequence() : null;
         while (entries is { HasData: true })
             serials.Add(new(entries.ReadSequence().ReadIntegerBytes().Span, isUnsigned: true, isBigEndian: true));
-        return new(issuer, serials, signedBytes, algorithm, signature);
+        return new(issuer, serials, signedBytes, algorithm, signature, issuedAt, encoded);
     }
 
     private sealed record RevocationList(
-        string Issuer, HashSet<BigInteger> Serials, ReadOnlyMemory<byte> SignedBytes, string Algorithm, byte[] Signature);
+        string Issuer, HashSet<BigInteger> Serials, ReadOnlyMemory<byte> SignedBytes, string Algorithm, byte[] Signature,
+        DateTimeOffset IssuedAt, ReadOnlyMemory<byte> Encoded);
 }
