@@ -68,7 +68,7 @@ internal interface IStoreGateway : IWatchSource
 
 internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 {
-    private static readonly TimeSpan s_leaderCheckPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_progressCheckPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_maxLag = TimeSpan.FromSeconds(4);
 
     public long Term => node.Status.Term;
@@ -95,10 +95,10 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(
         KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) => kind == WatchKind.Unbroken
-        ? WatchWithLeaderAsync(keys, fromRevision, cancellationToken)
+        ? WatchWhileCurrentAsync(keys, fromRevision, cancellationToken)
         : WatchAsync(keys, fromRevision, cancellationToken);
 
-    private async IAsyncEnumerable<StoreChanges> WatchWithLeaderAsync(
+    private async IAsyncEnumerable<StoreChanges> WatchWhileCurrentAsync(
         KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -116,7 +116,7 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 
     private async Task EndWhenBehindAsync(CancellationTokenSource ended)
     {
-        do await Task.Delay(s_leaderCheckPeriod, Scheduler.Time, ended.Token).AnyContext();
+        do await Task.Delay(s_progressCheckPeriod, Scheduler.Time, ended.Token).AnyContext();
         while (await ReadProbe.IsUpToDateAsync(node, s_maxLag, Scheduler.Time, ended.Token).AnyContext());
         await ended.SignalAsync().AnyContext();
     }

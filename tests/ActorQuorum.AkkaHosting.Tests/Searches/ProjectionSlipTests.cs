@@ -4,6 +4,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster.Calls;
@@ -158,12 +159,14 @@ public sealed class ProjectionSlipTests : ProjectionRig
             StopHost();
         }
 
+        CountWarningsOfNew("earlier", continues).ShouldBe(0);
         var backup = Stranger.SaveBackup(Cluster);
         Cluster.Crash(Cluster.Nodes[0]);
         Cluster.Successor = Cluster.RestoreBackup(Cluster.Nodes[0], backup);
         Cluster.Successor.Start();
         Cluster.RunFor(TimeSpan.FromSeconds(25));
         Write(Record("a", 2, count: 1));
+        CountWarningsOfNew("later", continues).ShouldBe(continues ? 0 : 1);
         Start(AppendAsync, set: (options, _) => options.ContinuesAfterRestore = continues);
         if (isInBackup && !continues)
         {
@@ -202,6 +205,17 @@ public sealed class ProjectionSlipTests : ProjectionRig
         Start(AppendAsync, tag: "red");
 
         ShouldBe(HealthStatus.Unhealthy, "operator has stopped.*reads the tag 'red'");
+    });
+
+    private int CountWarningsOfNew(string name, bool continues) => Cluster.Run(async program =>
+    {
+        var warnings = 0;
+        var plan = new ProjectionPlan(name, Route(program), program.Store, null, (_, _, _, _) => Task.CompletedTask)
+        {
+            ContinuesAfterRestore = continues, Failed = _ => warnings++,
+        };
+        await ProjectionFolder.OpenAsync(plan, default);
+        return warnings;
     });
 
     private void StopHost()
