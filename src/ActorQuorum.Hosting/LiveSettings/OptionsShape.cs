@@ -10,16 +10,17 @@ namespace ActorQuorum.Hosting.LiveSettings;
 /// <summary>Finds a setting whose shape does not fit its option. The binder would silently leave that option at its default.</summary>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Trimmed)]
 [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = Trimmed)]
+[UnconditionalSuppressMessage("Trimming", "IL2072", Justification = Trimmed)]
 [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = Trimmed)]
-internal sealed class OptionsShape(IDictionary<string, string?> settings, SettingNames names)
+internal sealed class OptionsShape(IDictionary<string, string?> settings, SettingNames names, IConfiguration merged)
 {
     public const string AnObject = "a JSON object";
 
     private const int MaxDepth = 64;
     private const string Trimmed = "A property whose metadata was trimmed is not checked.";
 
-    private readonly ILookup<string?, string> _children = settings.Keys.SelectMany(ListUpward).Distinct(StringComparer.OrdinalIgnoreCase)
-        .ToLookup(ConfigurationPath.GetParentPath, StringComparer.OrdinalIgnoreCase);
+    private readonly ILookup<string, string> _children = settings.Keys.SelectMany(ListUpward).Distinct(StringComparer.OrdinalIgnoreCase)
+        .ToLookup(name => ConfigurationPath.GetParentPath(name) ?? "", StringComparer.OrdinalIgnoreCase);
 
     /// <summary>A broken document above the section counts too, because it has taken the section's values away.</summary>
     public (string Name, string Expected)? FindMisfit(string section, Type options) =>
@@ -35,42 +36,72 @@ internal sealed class OptionsShape(IDictionary<string, string?> settings, Settin
         property.GetCustomAttribute<ConfigurationKeyNameAttribute>()?.Name ?? property.Name;
 
     /// <summary>Returns null for a class that is no collection. The items of a dictionary are its values.</summary>
-    private static Type? FindItemType(Type type)
+    private static Type? FindItemType(Type type, out Type key)
     {
+        key = typeof(string);
         var item = type.GetInterfaces().Append(type).FirstOrDefault(each => Is(each, typeof(IEnumerable<>)))?.GenericTypeArguments[0];
         if (item is null) return type.IsAssignableTo(typeof(IEnumerable)) ? typeof(object) : null;
-        return Is(item, typeof(KeyValuePair<,>)) ? item.GenericTypeArguments[1] : item;
+        if (!Is(item, typeof(KeyValuePair<,>))) return item;
+        key = item.GenericTypeArguments[0];
+        return item.GenericTypeArguments[1];
 
         static bool Is(Type closed, Type open) => closed.IsGenericType && closed.GetGenericTypeDefinition() == open;
     }
 
+    private static string Join(string section, string key) => section.Length == 0 ? key : $"{section}:{key}";
+
     private (string Name, string Expected)? FindAt(string name, Type type)
     {
         if (type == typeof(object) || type == typeof(byte[]) || type.IsAssignableTo(typeof(IConfiguration))) return null;
-        settings.TryGetValue(name, out var value);
+        var isStored = settings.TryGetValue(name, out var value);
         var hasChildren = _children.Contains(name);
-        if (value is null && !hasChildren) return null;
+        var allowsNull = !type.IsValueType || Nullable.GetUnderlyingType(type) is not null;
+        if (value is null && !hasChildren && (!isStored || allowsNull)) return null;
         var converter = TypeDescriptor.GetConverter(type);
         if (converter.CanConvertFrom(typeof(string)))
         {
+            // A later source can override the value.
+            value = merged[name];
             var plain = Nullable.GetUnderlyingType(type) ?? type;
             var fits = value is null ? Type.GetTypeCode(plain) == TypeCode.Object && plain != typeof(TimeSpan) : Converts(converter, value);
             return fits ? null : (name, $"a value of the type {plain.Name}");
         }
 
-        var item = FindItemType(type);
+        var item = FindItemType(type, out var key);
         var isEmptyArray = item is not null && value == "";
         if (names.IsText(name) || !(hasChildren || names.IsDocument(name) || isEmptyArray))
             return (name, item is null ? AnObject : "a JSON array or object, such as []");
-        if (item is null && _children[name].Contains($"{name}:0", StringComparer.OrdinalIgnoreCase)) return (name, AnObject);
-        var misfits = item is null ? FindInProperties(name, type) : _children[name].Select(child => FindAt(child, item));
+        if (item is null && _children[name].Contains(Join(name, "0"), StringComparer.OrdinalIgnoreCase)) return (name, AnObject);
+        var misfits = item is null ? FindInProperties(name, type) : _children[name].Select(child => FindInItem(child, key, item));
         return misfits.FirstOrDefault(misfit => misfit is not null);
+    }
+
+    /// <summary>The binder swallows each error within an item, and leaves the item out.</summary>
+    private (string Name, string Expected)? FindInItem(string name, Type key, Type item)
+    {
+        var isFolder = name.EndsWith(':');
+        if (isFolder) return null;
+        if (!Converts(TypeDescriptor.GetConverter(key), ConfigurationPath.GetSectionKey(name)))
+            return (name, $"named after a value of the type {key.Name}");
+        return FindAt(name, item) ?? FindMissingArgument(name, item);
+    }
+
+    private (string Name, string Expected)? FindMissingArgument(string name, Type type)
+    {
+        if (TypeDescriptor.GetConverter(type).CanConvertFrom(typeof(string)) || FindItemType(type, out _) is not null) return null;
+        var parameters = type.GetConstructors() is [var only] && !type.IsValueType ? only.GetParameters() : [];
+        foreach (var parameter in parameters.Where(parameter => parameter is { HasDefaultValue: false, Name.Length: > 0 }))
+            if (!merged.GetSection(Join(name, parameter.Name!)).Exists())
+                return (name, $"a complete {type.Name}, because {parameter.Name} is missing or null");
+        return type.GetProperties().Where(property => property.CanWrite && _children.Contains(Join(name, GetKey(property))))
+            .Select(property => FindMissingArgument(Join(name, GetKey(property)), property.PropertyType))
+            .FirstOrDefault(misfit => misfit is not null);
     }
 
     /// <summary>Of two properties for one key, the one with a setter counts. The other is computed from it.</summary>
     private IEnumerable<(string Name, string Expected)?> FindInProperties(string name, Type type) =>
         type.GetProperties(BindingFlags.Public | BindingFlags.Instance).OrderBy(property => !property.CanWrite).DistinctBy(GetKey)
-            .Select(property => FindAt($"{name}:{GetKey(property)}", property.PropertyType));
+            .Select(property => FindAt(Join(name, GetKey(property)), property.PropertyType));
 
     private static bool Converts(TypeConverter converter, string value)
     {

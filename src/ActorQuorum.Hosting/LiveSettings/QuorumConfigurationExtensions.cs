@@ -138,7 +138,7 @@ public static class QuorumConfigurationExtensions
     /// </summary>
     /// <typeparam name="TOptions">The type of the options.</typeparam>
     /// <param name="builder">The builder from <c>AddOptions</c>.</param>
-    /// <param name="section">The section that the options are bound to, such as <c>App:Shop</c>.</param>
+    /// <param name="section">The section that the options are bound to, such as <c>App:Shop</c>. It is empty for the root.</param>
     /// <returns>The same builder.</returns>
     public static OptionsBuilder<TOptions> KeepLastValid<
         [DynamicallyAccessedMembers(
@@ -146,11 +146,11 @@ public static class QuorumConfigurationExtensions
         this OptionsBuilder<TOptions> builder, string section)
         where TOptions : class
     {
-        ArgumentException.ThrowIfNullOrEmpty(section);
+        ArgumentNullException.ThrowIfNull(section);
         return builder.KeepLastValid().Configure<IConfiguration>((_, configuration) =>
         {
             foreach (var provider in (configuration as IConfigurationRoot)?.Providers.OfType<QuorumConfigurationProvider>() ?? [])
-                provider.RequireShape(section, typeof(TOptions));
+                provider.RequireShape(section.Replace('/', ':'), typeof(TOptions), configuration);
         });
     }
 

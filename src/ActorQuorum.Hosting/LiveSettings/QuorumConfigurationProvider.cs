@@ -73,9 +73,9 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         return base.GetChildKeys(earlierKeys, parentPath);
     }
 
-    public void RequireShape(string section, Type options)
+    public void RequireShape(string section, Type options, IConfiguration merged)
     {
-        if (new OptionsShape(Data, _names).FindMisfit(section, options) is var (name, expected)) throw Misfit(name, expected);
+        if (new OptionsShape(Data, _names, merged).FindMisfit(section, options) is var (name, expected)) throw Misfit(name, expected);
     }
 
     /// <summary>Forgets its cluster, and reads the settings of another one.</summary>

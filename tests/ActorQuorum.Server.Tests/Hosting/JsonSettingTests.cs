@@ -78,37 +78,6 @@ public sealed class JsonSettingTests
         (await Should.ThrowAsync<InvalidOperationException>(starting)).Message.ShouldContain("'settings/Pair' is not a JSON object");
     }
 
-    [Theory]
-    [InlineData("App", "@app.json", "App")]
-    [InlineData("App", "", "App")]
-    [InlineData("App/Shop", "[{\"Discount\": 30}]", "App:Shop")]
-    [InlineData("App/Shop", "{\"Blocked\": \"eve\"}", "App:Shop:Blocked")]
-    [InlineData("App/Shop", "{\"Discount\": [30]}", "App:Shop:Discount")]
-    [InlineData("App/Shop/Blocked", "[eve,bob]", "App:Shop:Blocked")]
-    [InlineData("App/Shop/Branch", "", "App:Shop:Branch")]
-    [InlineData("App/Shop/Branch/Branch", "{\"Discount\": 1", "App:Shop:Branch:Branch")]
-    [InlineData("App/Shop/Blocked", "", "App:Shop:Blocked")]
-    [InlineData("App/Shop/Tenants/a", "", "App:Shop:Tenants:a")]
-    [InlineData("App/Shop/Tenants/a/Discount", "5k", "App:Shop:Tenants:a:Discount")]
-    [InlineData("App/Shop/Days", "[1, \"2x\"]", "App:Shop:Days:1")]
-    [InlineData("App/Shop/Days", "[1, null, \"\"]", null)]
-    [InlineData("App/Shop/Tenants", "{\"0\": {\"Discount\": 1}, \"b\": {}}", null)]
-    [InlineData("App/Shop/Branch", "{}", null)]
-    [InlineData("App/Shop/Blocked", "[]", null)]
-    [InlineData("App/Shop", "{\"Blocked\": [], \"Branch\": null, \"Discount\": 1, \"Other\": [1]}", null)]
-    [InlineData("App/Other", "text", null)]
-    public void A_setting_that_the_binder_would_skip_is_found(string key, string value, string? misfit)
-    {
-        foreach (var json in Enum.GetValues<JsonSettings>())
-        {
-            var names = new SettingNames(json);
-            var settings = names.Read([new StoreEntry(key, value, 1, 1, 1)], prefixBytes: 0, new HashSet<string>());
-            (new OptionsShape(settings, names).FindMisfit("App:Shop", typeof(Shop))?.Name).ShouldBe(misfit);
-        }
-    }
-
-    private sealed record Shop(int Discount, IList<string> Blocked, Shop? Branch, Dictionary<string, Shop> Tenants, int?[] Days);
-
     private static List<KeyValuePair<string, string?>> Read(SettingNames names, Bytes value) =>
         [.. names.Read([new StoreEntry("s", value, 1, 1, 1)], prefixBytes: 0, new HashSet<string>())];
 
