@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
@@ -94,6 +95,9 @@ internal sealed class ElectionService(
                 if (isCandidate != CandidateKey.Matches(name, change.Key.Span, change.Entry?.Lease ?? 0)) return;
                 if (!change.Key.Span.SequenceEqual(key.Span)) continue;
                 if (change.Entry is not { } entry) return;
+
+                // This read fails if the user has lost the permission.
+                await store.RangeAsync(new RangeRequest { Key = key, CountOnly = true, Serializable = true }, token);
                 await SendAsync(new() { Header = node.HeaderAt(changes.Revision), Kv = entry.ToMessage() }, responseStream, context);
             }
         }

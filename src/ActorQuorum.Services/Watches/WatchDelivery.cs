@@ -20,8 +20,8 @@ internal sealed class WatchDelivery(
     /// <summary>Creates the header of a response with events up to a revision.</summary>
     public required Func<long, AnswerHeader> Header { get; init; }
 
-    /// <inheritdoc cref="WatchStream.CheckUser"/>
-    public Action? CheckUser { get; init; }
+    /// <inheritdoc cref="WatchStream.CheckAccess"/>
+    public Action<StreamWatch>? CheckAccess { get; init; }
 
     /// <summary>Sends one batch, and returns the state of the watch after it.</summary>
     public async ValueTask<WatchState> SendNextAsync(StreamWatch watch)
@@ -72,7 +72,7 @@ internal sealed class WatchDelivery(
         if (!use.Batch.IsCompleted) await output.FlushAsync();
         if (await use.Batch.WaitAsync(turn.CancellationToken) is not { } batch) return null;
         if (watch.Changes.FindEnd() is { } end) return end;
-        CheckUser?.Invoke();
+        CheckAccess?.Invoke(watch);
         watch.Changes.Next = batch.Next;
         watch.IsCatchingUp = batch.State == WatchState.Behind;
         for (var at = 0; at < batch.Responses.Count; at++)
@@ -89,7 +89,7 @@ internal sealed class WatchDelivery(
     private async ValueTask<WatchState> SendListedAsync(StreamWatch watch, long first, WatchState state)
     {
         if (state is WatchState.Closed or WatchState.Compacted) return state;
-        CheckUser?.Invoke();
+        CheckAccess?.Invoke(watch);
         if (_changes.Count == 0) return state;
 
         // The changes of a very large revision are read while they are sent, possibly from index files.

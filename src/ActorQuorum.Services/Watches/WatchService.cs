@@ -24,10 +24,10 @@ internal sealed class WatchService(
         if (IServedNode.Of(node) is not { } watched)
             throw new RpcException(new Status(StatusCode.Unimplemented, "actorquorum: this kind of node does not support watches"));
         var call = ClientCall.Of(context);
-        string? user = null;
+        Caller user = default;
         using var stream = new WatchStream(node, watched.Watches, options, _events, keys => GetAccessError(context, keys, ref user), time)
         {
-            CheckUser = () => ThrowIfDeleted(user),
+            CheckAccess = watch => CheckAccess(user, watch),
             Batches = batches,
             Requester = new StreamClient(call.Client),
         };
@@ -49,20 +49,26 @@ internal sealed class WatchService(
         }
     }
 
-    /// <summary>A watch outlives its token and its permission, as in etcd, but not its user.</summary>
-    private void ThrowIfDeleted(string? user)
+    /// <summary>
+    /// A watch outlives its token, but not its permission or its password. Clients resume an unavailable stream, so they lose only the
+    /// watches that they can no longer create.
+    /// </summary>
+    private void CheckAccess(in Caller user, StreamWatch watch)
     {
-        if (user is [_, ..] && access.State is { IsEnabled: true } auth && !auth.Users.ContainsKey(user))
-            throw AuthRefusal.BadToken.ToException();
+        var auth = access.State;
+        if (!auth.IsEnabled) return;
+        if (user.User is [_, ..] && !auth.Users.ContainsKey(user.User)) throw AuthRefusal.BadToken.ToException();
+        if (AccessRules.CheckKeys(auth, user, KeyAccess.Read, watch.Changes.Options.Keys) is not null)
+            throw new Status(StatusCode.Unavailable, "actorquorum: the access of a watch has changed, so create it again").ToException();
     }
 
-    private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref string? user)
+    private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref Caller user)
     {
         var early = access.EarlyRefusals;
         try
         {
             CallAccess.ThrowIf(access.CheckRead(context, keys));
-            if (string.IsNullOrEmpty(user)) user = access.GetCaller(context).User;
+            if (string.IsNullOrEmpty(user.User)) user = access.GetCaller(context);
             return null;
         }
         catch (RpcException error) when (early.Includes(error.Status))

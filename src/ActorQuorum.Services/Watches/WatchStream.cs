@@ -62,7 +62,7 @@ internal sealed class WatchStream : IDisposable
         (_node, _hub, _options, _events, _getAccessError, _time) = (node, hub, options, events, getAccessError, time);
 
     /// <summary>Called before events are sent. It throws to end the stream.</summary>
-    public Action? CheckUser { get; init; }
+    public Action<StreamWatch>? CheckAccess { get; init; }
 
     /// <summary>The batches that all streams of the server share.</summary>
     public required SharedBatches Batches { get; init; }
@@ -92,7 +92,7 @@ internal sealed class WatchStream : IDisposable
         var sender = new EventSender(output, _events, _hub.Reader, _options, _time, new(Requester, cancellationToken));
         _delivery = new(_hub, Batches, sender, output, _time, new(Requester, cancellationToken))
         {
-            Header = Header, CheckUser = CheckUser,
+            Header = Header, CheckAccess = CheckAccess,
         };
 
         // A quiet watch would otherwise resume at an old revision, which may have been compacted.

@@ -60,6 +60,22 @@ public sealed class PermissionTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task An_observer_that_loses_its_permission_gets_no_more_values()
+    {
+        var auth = new AuthClient(_channel);
+        var elections = new ActorQuorum.Server.Etcd.Wire.V3Election.Election.ElectionClient(_channel);
+        await auth.UserGrantRoleAsync(new() { User = "alice", Role = "root" }, _root);
+        var leader = (await elections.CampaignAsync(new() { Name = Key("e"), Value = Key("first") }, _root)).Leader;
+        using var observer = elections.Observe(new() { Name = Key("e") }, _alice);
+        (await observer.ResponseStream.MoveNext()).ShouldBeTrue();
+
+        await auth.UserRevokeRoleAsync(new() { Name = "alice", Role = "root" }, _root);
+        await elections.ProclaimAsync(new() { Leader = leader, Value = Key("second") }, _root);
+
+        await AssertDeniedAsync(() => observer.ResponseStream.MoveNext());
+    }
+
+    [Fact]
     public async Task A_lease_needs_permission_for_its_keys()
     {
         var (leases, keys) = (new Lease.LeaseClient(_channel), new KV.KVClient(_channel));

@@ -147,7 +147,30 @@ public sealed class ReconnectionTests
     }
 
     [Fact]
-    public async Task A_deleted_user_gets_no_more_events()
+    public async Task When_authentication_begins_only_the_watches_of_permitted_users_continue()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var revision = await served.Store.PutAsync("own/secret", "first");
+        var alice = served.Connect(";User=alice;Password=a").Store;
+        await using var permitted = alice.WatchAsync(StoreRange.Of("own/secret"), revision).GetAsyncEnumerator();
+        await using var tooWide = alice.WatchAsync(StoreRange.All, revision).GetAsyncEnumerator();
+        await using var anonymous = served.Connect("").Store.WatchAsync(StoreRange.Of("own/secret"), revision).GetAsyncEnumerator();
+        foreach (var watch in new[] { permitted, tooWide, anonymous }) await watch.MoveNextAsync().AsTask().InTime();
+
+        await served.AddAliceAsync("own/");
+        await served.Store.PutAsync("own/secret", "second");
+
+        (await permitted.MoveNextAsync().AsTask().InTime()).ShouldBeTrue();
+        foreach (var watch in new[] { tooWide, anonymous })
+            await Should.ThrowAsync<QuorumException>(() => watch.MoveNextAsync().AsTask().InTime());
+    }
+
+    [Theory]
+    [InlineData(nameof(Kind.DeleteUser))]
+    [InlineData(nameof(Kind.SetPassword))]
+    [InlineData(nameof(Kind.RevokeRole))]
+    [InlineData(nameof(Kind.DeleteRole))]
+    public async Task A_user_who_loses_access_gets_no_more_events(string change)
     {
         await using var served = await ServedNode.StartAsync();
         await served.AddAliceAsync("own/");
@@ -156,7 +179,7 @@ public sealed class ReconnectionTests
         await using var watch = store.WatchAsync(StoreRange.Of("own/secret"), revision).GetAsyncEnumerator();
         await watch.MoveNextAsync().AsTask().InTime();
 
-        await served.Node.ChangeAsync(new() { Kind = Kind.DeleteUser, User = "alice" });
+        await served.Node.ChangeAsync(new() { Kind = Enum.Parse<Kind>(change), User = "alice", Role = "own" });
         await served.Store.PutAsync("own/secret", "second");
 
         var error = await Should.ThrowAsync<QuorumException>(() => watch.MoveNextAsync().AsTask().InTime());

@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using ActorQuorum.Hosting.LiveSettings;
 using ActorQuorum.LiveSettings;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;

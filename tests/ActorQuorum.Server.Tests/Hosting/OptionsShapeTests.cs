@@ -1,8 +1,5 @@
-using System.Text;
-using System.Text.RegularExpressions;
 using ActorQuorum.Hosting.LiveSettings;
 using ActorQuorum.LiveSettings;
-using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
