@@ -51,6 +51,7 @@ internal static class StartCheck
         foreach (var settings in new[] { clients, peers }.OfType<PortTlsSettings>())
         {
             using var port = new PortTls(settings, static _ => { }, TimeProvider.System);
+            port.RecallLists(options.DataDirectory);
             foreach (var fault in port.Faults) yield return $"{fault.Description} {fault.Remedy}";
         }
     }

@@ -79,24 +79,19 @@ public sealed class CertificateProblemTests : IDisposable
         _port.Loaded.JudgeMember(member, null).Refusal.ShouldNotBeNull().ShouldContain("revoked");
     }
 
-    [Fact]
-    public async Task A_start_with_only_a_list_of_another_authority_admits_no_client_until_the_right_one_is_back()
+    [Theory]
+    [InlineData(null)]
+    [InlineData("127.0.0.1")]
+    public void A_first_start_with_a_list_of_another_authority_is_a_problem_but_locks_nobody_out(string? peerHost)
     {
         using var member = _authority.IssueForNode("n2", ["127.0.0.1"], s_start, s_start.AddDays(50));
         WriteList(_namesake);
-        Open();
-        _port.Loaded.JudgeMember(member, null).Refusal.ShouldBeNull("the members' port keeps the quorum");
-        _port.Dispose();
-        _peerHost = null;
-        Open();
-        _port.Loaded.JudgeMember(member, null).Refusal.ShouldNotBeNull().ShouldContain("may be revoked");
+        _peerHost = peerHost;
 
-        foreach (var signer in new[] { _authority, _namesake })
-        {
-            WriteList(signer);
-            await CheckAsync();
-            _port.Loaded.JudgeMember(member, null).Refusal.ShouldBeNull();
-        }
+        Open();
+
+        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("which no authority");
+        _port.Loaded.JudgeMember(member, null).Refusal.ShouldBeNull();
     }
 
     [Fact]

@@ -12,9 +12,6 @@ internal sealed class CertificateRules(
 {
     private const string CommonNameId = "2.5.4.3";
 
-    /// <summary>Set if a list may have replaced the right one. Only a certificate whose authority has a list is then accepted.</summary>
-    public bool NeedsOwnList { get; init; }
-
     /// <summary>Returns what is wrong with a list of allowed hosts, or null.</summary>
     public static string? FindProblem(IEnumerable<string> hostNames) =>
         hostNames.FirstOrDefault(host => Uri.CheckHostName(host) == UriHostNameType.Unknown) is { } wrong
@@ -25,8 +22,6 @@ internal sealed class CertificateRules(
     public string? Check(X509Certificate2 certificate, X509Chain? chain)
     {
         if (revoked.Count > 0 && CheckRevocation(ChainLink.ListAll(certificate, chain)) is { } refusal) return refusal;
-        if (NeedsOwnList && !revoked.Any(file => file.Covers(ChainLink.ListAll(certificate, chain)[0])))
-            return $"its certificate may be revoked: {section}.revocation-list has a list of an unknown authority, and none of its own";
         return IsAllowed(certificate) ? null : $"its certificate has no name from {section}.allowed-common-names or allowed-hostnames";
     }
 

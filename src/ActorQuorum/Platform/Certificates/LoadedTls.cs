@@ -24,11 +24,7 @@ internal sealed class LoadedTls
         var dropped = lists?.FindDropped(saved is null ? previous?.Lists ?? [] : [saved], signers);
         Lists = [.. new[] { lists, dropped }.OfType<RevokedCertificates>()];
 
-        // A node that has only ever had a foreign list cannot know what the right one said. It refuses clients, but not members,
-        // because the forgotten list of a former authority must not end the quorum.
-        var knowsNoList = saved is null && (previous is null || previous.Rules.NeedsOwnList);
-        var needsOwnList = foreignIssuer is not null && settings.PeerHost is null && knowsNoList;
-        Rules = new(settings.Section, Lists, settings.CommonNames, settings.HostNames) { NeedsOwnList = needsOwnList };
+        Rules = new(settings.Section, Lists, settings.CommonNames, settings.HostNames);
         _listsItself = previous is { _listsItself: true } || Rules.IsAllowed(certificate.TargetCertificate);
         Ends = [.. ListEnds()];
         Faults = [.. FindFaults(foreignIssuer, dropped?.FindTrustedIssuer(signers))];
@@ -82,9 +78,7 @@ internal sealed class LoadedTls
         {
             yield return new(
                 $"{list.Name} has a list of \"{foreignIssuer}\", which no authority in {authority.Name} has signed. "
-                + (_settings.PeerHost is null
-                    ? "A node without an earlier list refuses each client whose authority has no list."
-                    : "A node without an earlier list admits revoked members."),
+                + "If it has replaced the right list, only nodes that have had that one still obey it.",
                 $"Replace {list.Path} with the list of a trusted authority. If an intermediate one made it, add that to {authority.Path}.");
         }
         else if (droppedIssuer is not null && _settings.RevocationList is { } incomplete)

@@ -62,10 +62,16 @@ internal sealed class PortTls : IDisposable
     public void KeepListsIn(string directory)
     {
         if (_lists is null || _saved is not null) return;
+        _saved = RecallLists(directory);
+        _saved.Save(_loaded);
+    }
+
+    /// <summary>Like <see cref="KeepListsIn"/>, but writes nothing.</summary>
+    public SavedRevocations RecallLists(string directory)
+    {
         var saved = new SavedRevocations(Path.Combine(directory, _settings.PeerHost is null ? "revoked-clients" : "revoked-members"));
         if (saved.Read() is { } earlier) Apply(earlier);
-        saved.Save(_loaded);
-        _saved = saved;
+        return saved;
     }
 
     public void Dispose() => _timer?.Dispose();

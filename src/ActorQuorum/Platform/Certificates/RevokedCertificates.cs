@@ -62,8 +62,11 @@ internal sealed class RevokedCertificates
         return new(dropped.DistinctBy(old => Convert.ToHexString(old.Signature)));
 
         bool Replaces(RevocationList list, RevocationList old) => authorities.FirstOrDefault(known => IsFrom(old, known)) is { } authority
-            ? IsFrom(list, authority) && (list.IssuedAt >= old.IssuedAt || list.Serials.IsSupersetOf(old.Serials))
-            : list.Issuer == old.Issuer;
+            ? IsFrom(list, authority) && Follows(list, old)
+            : list.Issuer == old.Issuer && (Follows(list, old) || authorities.Any(known => IsFrom(list, known)));
+
+        static bool Follows(RevocationList list, RevocationList old) =>
+            list.IssuedAt >= old.IssuedAt || list.Serials.IsSupersetOf(old.Serials);
     }
 
     /// <summary>Some tools spell the issuer differently in a list. Its signature then shows whose list it is.</summary>
@@ -73,14 +76,6 @@ internal sealed class RevokedCertificates
     /// <summary>Returns the issuer of a list that none of the authorities has made, or null. Two authorities can share a name.</summary>
     public string? FindForeignIssuer(IReadOnlyList<X509Certificate2> authorities) =>
         _lists.Find(list => !authorities.Any(authority => IsFrom(list, authority)))?.Issuer;
-
-    /// <summary>Whether the issuer of a certificate has made one of the lists.</summary>
-    public bool Covers(ChainLink link)
-    {
-        if (link.IssuerBytes is null) return false;
-        using var issuer = X509CertificateLoader.LoadCertificate(link.IssuerBytes);
-        return _lists.Exists(list => IsFrom(list, issuer));
-    }
 
     private static bool IsFrom(RevocationList list, X509Certificate2 authority) =>
         s_verifiableAlgorithms.Contains(list.Algorithm) ? IsSignedBy(list, authority) : list.Issuer == authority.SubjectName.Name;

@@ -1,3 +1,4 @@
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Tls;
 
 namespace ActorQuorum.Platform.Certificates;
@@ -24,10 +25,10 @@ internal sealed class SavedRevocations(string path)
     /// <summary>Does nothing while another call waits for the disk.</summary>
     public void Save(LoadedTls loaded)
     {
-        if (loaded == _saved || loaded.Rules.NeedsOwnList || Interlocked.Exchange(ref _isSaving, 1) == 1) return;
+        if (loaded == _saved || Interlocked.Exchange(ref _isSaving, 1) == 1) return;
         try
         {
-            using (var file = File.Create($"{path}.tmp"))
+            using (var file = PrivateFiles.Open($"{path}.tmp", FileMode.Create, FileShare.None))
             {
                 file.Write([.. loaded.Lists.SelectMany(lists => lists.Encode())]);
                 file.Flush(flushToDisk: true);
