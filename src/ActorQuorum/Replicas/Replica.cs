@@ -105,8 +105,8 @@ internal sealed class Replica(
     /// <summary>Restarts the node from its data directory. Null if it cannot do that.</summary>
     public Action? Reload { get; init; }
 
-    /// <summary>Set if the node has started on a copy of its data directory.</summary>
-    public OriginStamp? Copy { get; init; }
+    /// <summary>Null unless the node has a real data directory.</summary>
+    public OriginStamp? Origin { get; init; }
 
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
@@ -145,7 +145,7 @@ internal sealed class Replica(
         Incarnation = storage.Incarnation,
         Members = identity.IsJoining ? [] : [.. identity.Members.Select(member => member.Id).Order()],
         IsJoining = identity.IsJoining || storage.IsReset,
-        IsCopy = Copy is not null,
+        IsCopy = Origin is { IsCopy: true },
         IsMoving = options.PeerDialAddresses.Count > 0,
         Contact = ToContact(identity.Self),
         Contacts = identity.IsJoining ? [] : [.. identity.Members.Select(member => new Newcomer(member.Id, ToContact(member)))],

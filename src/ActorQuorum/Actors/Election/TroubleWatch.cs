@@ -15,13 +15,14 @@ internal sealed class TroubleWatch(Replica node)
     private readonly Dictionary<MemberId, MemberTrouble> _logged = [];
     private TimeSpan _nextReplacement;
     private MemberTrouble _shown;
-    private bool _isCopy = node.Copy is not null;
+    private TimeSpan? _nextStamp;
+    private Task _stamping = Task.CompletedTask;
 
     public void Check(RaftCore core, TimeSpan now)
     {
         ReportPace(core.SlowDisk, now);
         if (core.Trouble != _shown) Show(core.Trouble);
-        if (_isCopy) ReportCopy(core, node.Copy!);
+        if (node.Origin is { } stamp) CheckOrigin(core, stamp, now);
         if (!core.NeedsNewDirectory || now < _nextReplacement) return;
         _nextReplacement = now + s_retryPause;
         node.ReplaceDirectory?.Invoke(core.KnownIncarnation);
@@ -41,25 +42,30 @@ internal sealed class TroubleWatch(Replica node)
         node.Logger.LogWarning("{Problem} {Remedy}", trouble.Describe(node.NameOf(member)), trouble.Advise());
     }
 
-    private void ReportCopy(RaftCore core, OriginStamp stamp)
+    private void CheckOrigin(RaftCore core, OriginStamp stamp, TimeSpan now)
     {
-        _isCopy = core.IsCopy;
-        if (!_isCopy)
+        if (!core.IsCopy)
         {
+            _nextStamp ??= stamp.IsCopy ? now : now + OriginStamp.RenewalPeriod;
+            if (now < _nextStamp || !_stamping.IsCompleted) return;
+            _nextStamp = now + OriginStamp.RenewalPeriod;
+
             // The actor must not wait for the disk.
-            _ = Task.Run(() =>
-            {
-                stamp.Renew();
-                node.View.Problems.Clear(ProblemKind.CopiedDirectory);
-            });
+            _stamping = Task.Run(RenewStamp);
         }
         else if (core.Membership.Members.Length > 1 && node.View.Problems.Find(ProblemKind.CopiedDirectory) is null)
         {
             var description = $"The data directory of {node.Name} is a copy, and may lack acknowledged writes until it has caught up.";
             var remedy = "If no leader is elected, start all voters. "
-                + $"If you cannot, and this is the member's newest data, delete {stamp.Path} and restart it.";
+                + $"If that fails, and this is the member's newest data, delete {stamp.Path} and restart it.";
             node.View.Problems.Set(new(ProblemKind.CopiedDirectory, description, remedy));
         }
+    }
+
+    private void RenewStamp()
+    {
+        node.Origin!.Renew();
+        node.View.Problems.Clear(ProblemKind.CopiedDirectory);
     }
 
     private void Show(MemberTrouble trouble)

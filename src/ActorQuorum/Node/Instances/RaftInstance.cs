@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.LocalFiles;
@@ -121,8 +120,8 @@ internal sealed partial class RaftInstance
                 Disk = options.Storage == StorageKind.Disk
                     ? new(services.Files, options.DataDirectory, options.Log.ReserveBytes, services.Time)
                     : null,
-                Copy = options.Storage == StorageKind.Disk && services.Files is LocalFileSystem
-                    ? OriginStamp.FindCopy(options.DataDirectory, storage.Incarnation)
+                Origin = options.Storage == StorageKind.Disk && services.Files is LocalFileSystem
+                    ? new(options.DataDirectory, storage.Incarnation)
                     : null,
                 Repair = repair,
                 Reload = options.Storage == StorageKind.Disk ? reload : null,
@@ -196,6 +195,7 @@ internal sealed partial class RaftInstance
         await _environment.DisposeAsync().ConfigureAwait(false);
         Actors.Handlers?.Dispose();
         if (!Completion.IsFaulted) Actors.Replica.Revisions.Save();
+        if (!Completion.IsFaulted) Actors.Replica.Origin?.Close();
         _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
         _storage.Log.Dispose();
         _storage.Dispose();

@@ -1,0 +1,43 @@
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Platform.LocalFiles;
+
+namespace ActorQuorum.Tests.DataDirectories;
+
+public sealed class OriginStampTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorquorum-origin-");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [SkippableTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_backup_of_a_running_node_is_a_copy_even_if_it_is_restored_in_place(bool isRestored)
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "Windows gives a file the time of the one that it replaces.");
+        var running = new OriginStamp(_folder.FullName, incarnation: 1);
+        var backup = File.ReadAllText(running.Path);
+        Skip.If(backup.Length == 0, "The file system has no times of creation.");
+        AwaitNextFileTime(running.Path);
+        running.Close();
+
+        if (isRestored) File.WriteAllText(running.Path, backup);
+
+        for (var start = 0; start < 2; start++)
+        {
+            var next = new OriginStamp(_folder.FullName, incarnation: 1);
+            next.IsCopy.ShouldBe(isRestored);
+            next.Close();
+        }
+    }
+
+    private static void AwaitNextFileTime(string path)
+    {
+        do
+        {
+            File.Delete($"{path}.later");
+            File.WriteAllText($"{path}.later", "");
+        }
+        while (FileIdentity.FindBirth($"{path}.later") == FileIdentity.FindBirth(path));
+    }
+}
