@@ -60,7 +60,6 @@ internal sealed class ProjectionAdmin(JournalRouter router)
 
             // An operator who only lifts a stop may not know of a gap.
             if (target is not null || stored.Halt == Halt.None) next = next with { AcceptedLosses = stored.Account.Losses };
-            if (stored.AcceptedLosses < 0 && next.AcceptedLosses >= 0) next = next with { CopyErasures = 0 };
 
             // All deleted events stay until a program names its query and its limit.
             if (stored.Slot.MaxKeptBytes == 0)

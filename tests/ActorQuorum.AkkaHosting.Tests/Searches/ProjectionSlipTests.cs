@@ -79,8 +79,11 @@ public sealed class ProjectionSlipTests : ProjectionRig
         Operate(admin => admin.OrderAsync(Name, null, default));
         ShouldBe(imports ? HealthStatus.Unhealthy : HealthStatus.Healthy, imports ? "lacks deleted events" : "");
         Operate(admin => admin.OrderAsync(Name, null, default));
-        if (imports) Operate(admin => admin.MarkGapsAsync(default));
         ShouldBe(HealthStatus.Healthy);
+
+        // The erased copies can also have been those of an id that is imported later.
+        Operate(admin => admin.MarkGapsAsync(default));
+        ShouldBe(HealthStatus.Unhealthy, "lacks deleted events");
     });
 
     [Theory]

@@ -144,7 +144,7 @@ internal sealed class RegistrationStateSearch(Random random)
         await admin.OrderAsync("p", target, default);
         var stored = await ReadAsync();
         stored.HasGap.ShouldBe(_drawn.HasGap && target is null && _drawn.Halt != Halt.None);
-        stored.CopyErasures.ShouldBe(target is null && stored.HasGap == _drawn.HasGap ? _drawn.CopyErasures : 0);
+        stored.CopyErasures.ShouldBe(target is null ? _drawn.CopyErasures : 0);
         (stored.Slot.Tag, stored.Slot.MaxKeptBytes).ShouldBe(_drawn.Slot.MaxKeptBytes > 0 ? (_drawn.Slot.Tag, 999L) : (null, 64L << 20));
         stored.Skipped.Count.ShouldBe(ReferenceEquals(target, JournalPosition.Start) ? 0 : 1);
         stored.MayHaveForgotten.ShouldBe(_drawn.MayHaveForgotten && stored.Skipped.Count > 0);

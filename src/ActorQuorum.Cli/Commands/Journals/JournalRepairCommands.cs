@@ -2,8 +2,10 @@ using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Slicing;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 
@@ -17,16 +19,22 @@ internal static class JournalRepairCommands
         {
             Description = "Wait until the bytes have left the files of every member. Each member rewrites all its files for that.",
         };
+        var exported = new Option<string>("--exported")
+        {
+            Description = "The export that will replace the id. Nothing is erased if it is unreadable, or lacks the id's newest events.",
+            HelpName = "file",
+        };
         var confirmation = new Confirmation();
         var command = new DocumentedCommand(
             "erase", "Removes a persistence id with its events, snapshots and index entries. After an interruption, run it again.",
-            "aq journal erase alice", "aq journal erase alice --wait --yes") { id, waits, confirmation.Option };
+            "aq journal erase alice", "aq journal erase alice --wait --yes") { id, waits, exported, confirmation.Option };
         var options = new JournalOptions(OutputFormat.Simple) { RefusesEmptyJournal = true, HasSnapshots = true };
         return options.Attach(command, async (parsed, journal) =>
         {
             var persistenceId = parsed.GetRequiredValue(id);
             await ProjectionOutput.WarnOfCopiesAsync(journal.Router, persistenceId);
             confirmation.Require(parsed, $"This removes all events and snapshots of '{EventOutput.Name(persistenceId)}' for good.");
+            if (parsed.GetValue(exported) is { } path) await RequireExportedAsync(journal, persistenceId, path);
             var eraser = new IdEraser(journal.Router, persistenceId)
             {
                 Snapshots = journal.SnapshotConnection?.Router,
@@ -53,7 +61,8 @@ internal static class JournalRepairCommands
             {
                 ErrorLine.Write(
                     $"Ids with edited events: {import.EditedIds.Count()}, such as '{EventOutput.Name(edited)}'. A snapshot would hide the "
-                    + "edits, so such an id gets only the one that replaces its deleted events.");
+                    + "edits, so such an id gets only the one that replaces its deleted events. "
+                    + "That one still hides edits up to its number.");
             }
 
             foreach (var name in import.StoppedProjections)
@@ -82,6 +91,25 @@ internal static class JournalRepairCommands
                 json.WriteNumber("snapshots", import.Snapshots);
             }));
         });
+    }
+
+    /// <summary>An actor can store events while an operator edits its export.</summary>
+    private static async Task RequireExportedAsync(OpenJournal journal, string persistenceId, string path)
+    {
+        var last = EventFile.Read(path).Where(item => item.PersistenceId == persistenceId).Select(GetNumber).DefaultIfEmpty().Max();
+        var place = await new ChainReader(journal.Router, isUrgent: false).FindAsync(KeyName.Of(persistenceId), CancellationToken.None);
+        if (place.Record.Head <= last) return;
+        throw new CommandFailedException(
+            ExitCode.Usage,
+            $"'{EventOutput.Name(persistenceId)}' has events up to number {place.Record.Head}, but {path} ends at {last}. "
+            + "Nothing was erased. Stop its actor, and export it again. If you have removed all those events, leave out --exported.");
+
+        static long GetNumber(ExportItem item) => item switch
+        {
+            ExportedEvent next => next.Event.SequenceNr,
+            ExportedRecord record => record.Deleted.SequenceNr,
+            _ => 0,
+        };
     }
 
     private static async Task<JournalImport> ImportAsync(OpenJournal journal, string path)

@@ -26,6 +26,8 @@ public sealed class JournalClusterTests : IAsyncLifetime
     public async Task An_operator_grows_a_journal_erases_an_id_from_all_files_and_accepts_a_restored_cluster()
     {
         await ImportAsync(Line("alice", 1, "kept"), Line("bob", 1, "top secret"));
+        var export = $"{First.Nodes[0].DataDirectory}.jsonl";
+        await RunAsync("journal export", export, "bob");
         (await RunAsync("journal grow second", Second.Endpoints, "-o", "simple"))
             .ShouldBe($"first, 512, 512, ok, {First.Endpoints}\nsecond, 512, 0, ok, {Second.Endpoints}");
         (await ImportAsync(Line("bob", 1, "top secret"), Line("bob", 2, "top secret".PadRight(200))))
@@ -44,9 +46,15 @@ public sealed class JournalClusterTests : IAsyncLifetime
         (await RefuseAsync("journal erase bob --yes --key-prefix typo")).ShouldContain("'typo' is empty");
         (await RunAsync("journal erase nobody --yes")).ShouldStartWith("'nobody' had no events");
 
+        (await RefuseAsync($"journal erase bob --yes --exported {export}")).ShouldMatch("up to number 2, but .* ends at 1");
+        File.Delete(export);
+        await RunAsync("journal export", export, "bob");
+
         // A repair leaves such a file.
         await RunAsync("snapshot save", Path.Combine(First.Nodes[0].DataDirectory, "replaced.snap"));
-        (await RunAsync("journal erase bob --wait --yes")).ShouldStartWith("Erased 'bob'. Events: 2. Snapshots: 0.\nThe bytes have left");
+        (await RunAsync("journal erase bob --wait --yes --exported", export))
+            .ShouldStartWith("Erased 'bob'. Events: 2. Snapshots: 0.\nThe bytes have left");
+        File.Delete(export);
         FindFilesWith("top secret").ShouldBeEmpty();
         FindFilesWith("\u0003bob").ShouldBeEmpty();
         FindFilesWith("kept").ShouldNotBeEmpty();
