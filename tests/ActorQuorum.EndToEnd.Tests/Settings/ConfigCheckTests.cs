@@ -20,7 +20,7 @@ public sealed class ConfigCheckTests
     [InlineData("akka.actorquorum.storage.mailbox-type = Missing", "akka.actorquorum.storage")]
     [InlineData("akka.actor.deployment { \"/election\" { dispatcher = Missing } }", "Missing")]
     [InlineData("akka.remote.socket.transport-class = Missing", "Missing")]
-    [InlineData("akka.remote.socket.tls { enabled = on, certificate.path = \"FILE\" }", "certificate.path")]
+    [InlineData("akka.remote.socket.tls { enabled = on, certificate.path = \"FILE\", authority.path = \"FILE\" }", "certificate.path")]
     [InlineData("actorquorum.server.tls.certificate = missing.crt", "missing.crt", true)]
     [InlineData("actorquorum.roles.on-leader = missing.sh", "roles.on-leader", true)]
     [InlineData("actorquorum.peers.listen = \"0.0.0.0:PORT\"", "Peers need TLS", true)]
