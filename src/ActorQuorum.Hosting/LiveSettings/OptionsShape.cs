@@ -17,7 +17,7 @@ internal sealed class OptionsShape(IDictionary<string, string?> settings, Settin
     public const string AnObject = "a JSON object";
 
     private const int MaxDepth = 64;
-    private const string Trimmed = "A property whose metadata was trimmed is not checked.";
+    public const string Trimmed = "A property whose metadata was trimmed is not checked.";
 
     private readonly ILookup<string, string> _children = settings.Keys.SelectMany(ListUpward).Distinct(StringComparer.OrdinalIgnoreCase)
         .ToLookup(name => ConfigurationPath.GetParentPath(name) ?? "", StringComparer.OrdinalIgnoreCase);
@@ -26,17 +26,24 @@ internal sealed class OptionsShape(IDictionary<string, string?> settings, Settin
     public (string Name, string Expected)? FindMisfit(string section, Type options) =>
         ListUpward(section).FirstOrDefault(names.IsText) is { } text ? (text, AnObject) : FindAt(section, options);
 
+    public bool HasStoredChildren(string name) => _children.Contains(name);
+
+    /// <summary>Of two properties for one key, the one with a setter counts. The other is computed from it.</summary>
+    public static IEnumerable<PropertyInfo> ListProperties(Type type) =>
+        type.GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(property => property.GetIndexParameters() is [])
+            .OrderBy(property => !property.CanWrite).DistinctBy(GetKey);
+
     private static IEnumerable<string> ListUpward(string name)
     {
         var parts = name.Split(':', MaxDepth);
         return Enumerable.Range(1, parts.Length).Reverse().Select(count => string.Join(':', parts, 0, count));
     }
 
-    private static string GetKey(PropertyInfo property) =>
+    public static string GetKey(PropertyInfo property) =>
         property.GetCustomAttribute<ConfigurationKeyNameAttribute>()?.Name ?? property.Name;
 
     /// <summary>Returns null for a class that is no collection. The items of a dictionary are its values.</summary>
-    private static Type? FindItemType(Type type, out Type key)
+    public static Type? FindItemType(Type type, out Type key)
     {
         key = typeof(string);
         var item = type.GetInterfaces().Append(type).FirstOrDefault(each => Is(each, typeof(IEnumerable<>)))?.GenericTypeArguments[0];
@@ -48,7 +55,7 @@ internal sealed class OptionsShape(IDictionary<string, string?> settings, Settin
         static bool Is(Type closed, Type open) => closed.IsGenericType && closed.GetGenericTypeDefinition() == open;
     }
 
-    private static string Join(string section, string key) => section.Length == 0 ? key : $"{section}:{key}";
+    public static string Join(string section, string key) => section.Length == 0 ? key : $"{section}:{key}";
 
     private (string Name, string Expected)? FindAt(string name, Type type)
     {
@@ -76,32 +83,17 @@ internal sealed class OptionsShape(IDictionary<string, string?> settings, Settin
         return misfits.FirstOrDefault(misfit => misfit is not null);
     }
 
-    /// <summary>The binder swallows each error within an item, and leaves the item out.</summary>
     private (string Name, string Expected)? FindInItem(string name, Type key, Type item)
     {
         var isFolder = name.EndsWith(':');
         if (isFolder) return null;
         if (!Converts(TypeDescriptor.GetConverter(key), ConfigurationPath.GetSectionKey(name)))
             return (name, $"named after a value of the type {key.Name}");
-        return FindAt(name, item) ?? FindMissingArgument(name, item);
+        return FindAt(name, item);
     }
 
-    private (string Name, string Expected)? FindMissingArgument(string name, Type type)
-    {
-        if (TypeDescriptor.GetConverter(type).CanConvertFrom(typeof(string)) || FindItemType(type, out _) is not null) return null;
-        var parameters = type.GetConstructors() is [var only] && !type.IsValueType ? only.GetParameters() : [];
-        foreach (var parameter in parameters.Where(parameter => parameter is { HasDefaultValue: false, Name.Length: > 0 }))
-            if (!merged.GetSection(Join(name, parameter.Name!)).Exists())
-                return (name, $"a complete {type.Name}, because {parameter.Name} is missing or null");
-        return type.GetProperties().Where(property => property.CanWrite && _children.Contains(Join(name, GetKey(property))))
-            .Select(property => FindMissingArgument(Join(name, GetKey(property)), property.PropertyType))
-            .FirstOrDefault(misfit => misfit is not null);
-    }
-
-    /// <summary>Of two properties for one key, the one with a setter counts. The other is computed from it.</summary>
     private IEnumerable<(string Name, string Expected)?> FindInProperties(string name, Type type) =>
-        type.GetProperties(BindingFlags.Public | BindingFlags.Instance).OrderBy(property => !property.CanWrite).DistinctBy(GetKey)
-            .Select(property => FindAt(Join(name, GetKey(property)), property.PropertyType));
+        ListProperties(type).Select(property => FindAt(Join(name, GetKey(property)), property.PropertyType));
 
     private static bool Converts(TypeConverter converter, string value)
     {

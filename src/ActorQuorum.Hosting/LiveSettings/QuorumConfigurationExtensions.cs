@@ -147,10 +147,10 @@ public static class QuorumConfigurationExtensions
         where TOptions : class
     {
         ArgumentNullException.ThrowIfNull(section);
-        return builder.KeepLastValid().Configure<IConfiguration>((_, configuration) =>
+        return builder.KeepLastValid().PostConfigure<IConfiguration>((options, configuration) =>
         {
             foreach (var provider in (configuration as IConfigurationRoot)?.Providers.OfType<QuorumConfigurationProvider>() ?? [])
-                provider.RequireShape(section.Replace('/', ':'), typeof(TOptions), configuration);
+                provider.RequireBound(section.Replace('/', ':'), options, Activator.CreateInstance<TOptions>(), configuration);
         });
     }
 

@@ -73,9 +73,12 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         return base.GetChildKeys(earlierKeys, parentPath);
     }
 
-    public void RequireShape(string section, Type options, IConfiguration merged)
+    public void RequireBound(string section, object options, object defaults, IConfiguration merged)
     {
-        if (new OptionsShape(Data, _names, merged).FindMisfit(section, options) is var (name, expected)) throw Misfit(name, expected);
+        var shape = new OptionsShape(Data, _names, merged);
+        if (shape.FindMisfit(section, options.GetType()) is var (name, expected)) throw Misfit(name, expected);
+        if (new DroppedItems(shape, merged).Find(section, options.GetType(), options, defaults) is { } incomplete)
+            throw Misfit(incomplete, "a collection whose items .NET can all bind. Each argument of a constructor needs a value");
     }
 
     /// <summary>Forgets its cluster, and reads the settings of another one.</summary>

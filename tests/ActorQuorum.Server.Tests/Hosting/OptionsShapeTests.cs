@@ -29,7 +29,6 @@ public sealed class OptionsShapeTests
     [InlineData("App/Other", "text", null)]
     [InlineData("App/Shop/Tenants/", "", null)]
     [InlineData("App/Shop", "{\"Discount\": null}", "App:Shop:Discount")]
-    [InlineData("App/Shop/Routes", "{\"Monday\": {\"Path\": \"a\"}}", "App:Shop:Routes:Monday")]
     [InlineData("App/Shop/Routes", "{\"Mnoday\": {\"Path\": \"a\", \"Max\": 1}}", "App:Shop:Routes:Mnoday")]
     public void A_setting_that_the_binder_would_skip_is_found(string key, string value, string? misfit)
     {
@@ -58,20 +57,28 @@ public sealed class OptionsShapeTests
         for (var round = 0; round < 1500; round++)
         {
             var isIntact = true;
-            var text = $"{{\"{Draw("Monday", "Mnoday")}\": {DrawRoute()}}}";
-            var (shape, merged) = Read("Routes", text, JsonSettings.AsSections);
+            var route = DrawRoute();
+            var (key, text) = random.Next(3) switch
+            {
+                0 => ("ByDay", $"{{\"{Draw("Monday", "Mnoday")}\": {route}}}"),
+                1 => ("Listed", $"[{route}]"),
+                _ => ("Groups", $"[[{route}]]"),
+            };
+            var (shape, merged) = Read(key, text, JsonSettings.AsSections);
+            var bound = merged.Get<Routes>()!;
 
-            var misfit = shape.FindMisfit("", typeof(Shop));
+            var refused = shape.FindMisfit("", typeof(Routes))?.Name
+                ?? new DroppedItems(shape, merged).Find("", typeof(Routes), bound, new Routes());
 
-            if (isIntact) misfit.ShouldBeNull(text);
-            if (misfit is not null) continue;
-            merged.Get<Shop>()!.Routes!.ShouldHaveSingleItem(text).Value.ShouldNotBeNull(text);
+            if (isIntact) refused.ShouldBeNull(text);
+            if (refused is not null) continue;
+            bound.ByDay.Values.Concat(bound.Listed.Skip(1)).Concat(bound.Groups.SelectMany(group => group)).ShouldHaveSingleItem(text);
             accepted++;
 
             string DrawRoute()
             {
                 var next = random.Next(3) == 0 ? $", {DrawPair("Next", DrawRoute())}" : "";
-                return DrawValue($"{{{DrawPair("Path", "\"a\"")}, {DrawPair("Max", "5")}{next}}}");
+                return $"{{{DrawPair("Path", "\"a\"")}, {DrawPair("Max", "5")}, {DrawPair("Ports", "[80]")}{next}}}";
             }
 
             string DrawPair(string name, string value) => $"\"{Draw(name, $"{name}x")}\": {DrawValue(value)}";
@@ -97,7 +104,16 @@ public sealed class OptionsShapeTests
         return (new(settings, names, merged), merged);
     }
 
-    private sealed record Route(string Path, int Max, Route? Next = null);
+    private sealed record Route(string Path, int? Max, List<int> Ports, Route? Next = null);
+
+    private sealed class Routes
+    {
+        public Dictionary<DayOfWeek, Route> ByDay { get; } = [];
+
+        public List<Route> Listed { get; } = [new("default", 1, [])];
+
+        public Route[][] Groups { get; set; } = [];
+    }
 
     private sealed record Shop(
         int Discount = 0, IList<string>? Blocked = null, Shop? Branch = null, Dictionary<string, Shop>? Tenants = null, int?[]? Days = null,
