@@ -124,7 +124,7 @@ internal sealed class NodeServices : IDisposable
         if (IServedNode.Of(_node) is not null)
         {
             registry.Add(new LockService(_node, CreateCandidate), Etcd.Wire.V3Lock.Lock.BindService);
-            registry.Add(new ElectionService(_node, _memory, Clients, CreateCandidate), Election.BindService);
+            registry.Add(new ElectionService(_node, Access, _memory, Clients, CreateCandidate), Election.BindService);
         }
 
         registry.Add(new WriteService(_node, Access, _memory), Writes.BindService);

@@ -156,6 +156,23 @@ internal sealed class CallAccess(
         return AccessRules.CheckKeys(auth, GetCaller(auth, context), KeyAccess.Read, keys);
     }
 
+    /// <summary>Checks an open stream before it sends more. It outlives its token and its password, but not its permission.</summary>
+    /// <param name="name">The user that has opened it, or none if authentication was disabled then.</param>
+    /// <param name="keys">The keys that it reads.</param>
+    /// <exception cref="RpcException">It may not read them any more.</exception>
+    public void CheckStream(string? name, KeyInterval keys)
+    {
+        var auth = State;
+        if (!auth.IsEnabled) return;
+
+        // Clients open an unavailable stream again, and can log in then.
+        if (string.IsNullOrEmpty(name))
+            throw new Status(StatusCode.Unavailable, "actorquorum: authentication was enabled, so open the stream again").ToException();
+        if (!auth.Users.TryGetValue(name, out var user)) throw AuthRefusal.BadToken.ToException();
+        if (!auth.Permits(user, KeyAccess.Read, keys))
+            throw IsStarting ? EarlyRefusals.Starting.ToException() : AuthRefusal.Denied.ToException();
+    }
+
     public static void ThrowIf(Refusal? refusal)
     {
         if (refusal is not null) throw refusal.ToException();

@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
+using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
@@ -14,7 +14,7 @@ namespace ActorQuorum.Server.Locks;
 /// <summary>etcd's Election service.</summary>
 /// <remarks>If an election has no candidate, the oldest key below its name is reported as the leader, as in etcd.</remarks>
 internal sealed class ElectionService(
-    IQuorumNode node, AnswerMemory memory, SlowClientGuard clients, Func<ServerCallContext, CandidateCall> createCall)
+    IQuorumNode node, CallAccess access, AnswerMemory memory, SlowClientGuard clients, Func<ServerCallContext, CandidateCall> createCall)
     : Election.ElectionBase
 {
     private static readonly Status s_notLeader = new(StatusCode.Unknown, "election: not leader");
@@ -54,6 +54,7 @@ internal sealed class ElectionService(
     public override async Task Observe(LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
         var store = createCall(context).Store;
+        var user = access.GetCaller(context).User;
 
         // SendAsync flushes each response itself, with a timeout.
         responseStream.WriteOptions = new(WriteFlags.BufferHint);
@@ -61,7 +62,7 @@ internal sealed class ElectionService(
         {
             try
             {
-                await ObserveOneAsync(store, request.Name, responseStream, context);
+                await ObserveOneAsync(store, user, request.Name, responseStream, context);
             }
             catch (CompactedException)
             {
@@ -82,7 +83,7 @@ internal sealed class ElectionService(
     /// candidate joins.
     /// </summary>
     private async Task ObserveOneAsync(
-        QuorumStore store, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
+        QuorumStore store, string? user, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
         var token = context.CancellationToken;
         var (key, isCandidate, revision) = await SendLeaderAsync(store, name, responseStream, context);
@@ -95,9 +96,7 @@ internal sealed class ElectionService(
                 if (isCandidate != CandidateKey.Matches(name, change.Key.Span, change.Entry?.Lease ?? 0)) return;
                 if (!change.Key.Span.SequenceEqual(key.Span)) continue;
                 if (change.Entry is not { } entry) return;
-
-                // This read fails if the user has lost the permission.
-                await store.RangeAsync(new RangeRequest { Key = key, CountOnly = true, Serializable = true }, token);
+                access.CheckStream(user, keys);
                 await SendAsync(new() { Header = node.HeaderAt(changes.Revision), Kv = entry.ToMessage() }, responseStream, context);
             }
         }

@@ -24,10 +24,10 @@ internal sealed class WatchService(
         if (IServedNode.Of(node) is not { } watched)
             throw new RpcException(new Status(StatusCode.Unimplemented, "actorquorum: this kind of node does not support watches"));
         var call = ClientCall.Of(context);
-        Caller user = default;
+        string? user = null;
         using var stream = new WatchStream(node, watched.Watches, options, _events, keys => GetAccessError(context, keys, ref user), time)
         {
-            CheckAccess = watch => CheckAccess(user, watch),
+            CheckAccess = watch => access.CheckStream(user, watch.Changes.Options.Keys),
             Batches = batches,
             Requester = new StreamClient(call.Client),
         };
@@ -49,26 +49,13 @@ internal sealed class WatchService(
         }
     }
 
-    /// <summary>
-    /// A watch outlives its token, but not its permission or its password. Clients resume an unavailable stream, so they lose only the
-    /// watches that they can no longer create.
-    /// </summary>
-    private void CheckAccess(in Caller user, StreamWatch watch)
-    {
-        var auth = access.State;
-        if (!auth.IsEnabled) return;
-        if (user.User is [_, ..] && !auth.Users.ContainsKey(user.User)) throw AuthRefusal.BadToken.ToException();
-        if (AccessRules.CheckKeys(auth, user, KeyAccess.Read, watch.Changes.Options.Keys) is not null)
-            throw new Status(StatusCode.Unavailable, "actorquorum: the access of a watch has changed, so create it again").ToException();
-    }
-
-    private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref Caller user)
+    private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref string? user)
     {
         var early = access.EarlyRefusals;
         try
         {
             CallAccess.ThrowIf(access.CheckRead(context, keys));
-            if (string.IsNullOrEmpty(user.User)) user = access.GetCaller(context);
+            if (string.IsNullOrEmpty(user)) user = access.GetCaller(context).User;
             return null;
         }
         catch (RpcException error) when (early.Includes(error.Status))
@@ -82,8 +69,8 @@ internal sealed class WatchService(
             if (AuditLog.IsDenial(error.StatusCode, error.Status.Detail))
                 audit.OnDenied(call.Method, LogText.Quote(keys), call.Trace.User, call.Client);
 
-            // The refusal ends the watch, but not the stream. etcd's Go client compares the whole text to decide whether to log in again.
-            return $"rpc error: code = {error.StatusCode} desc = {error.Status.Detail}";
+            // The refusal ends the watch, but not the stream.
+            return WatchStream.ToReason(error);
         }
     }
 

@@ -7,6 +7,7 @@ using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Stores;
+using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
@@ -61,13 +62,16 @@ internal sealed class WatchStream : IDisposable
         TimeProvider time) =>
         (_node, _hub, _options, _events, _getAccessError, _time) = (node, hub, options, events, getAccessError, time);
 
-    /// <summary>Called before events are sent. It throws to end the stream.</summary>
+    /// <summary>Called before events are sent. A denial ends the watch, and any other exception ends the stream.</summary>
     public Action<StreamWatch>? CheckAccess { get; init; }
 
     /// <summary>The batches that all streams of the server share.</summary>
     public required SharedBatches Batches { get; init; }
 
     public Requester? Requester { get; init; }
+
+    /// <summary>etcd's Go client compares this whole text to decide whether to log in again.</summary>
+    public static string ToReason(RpcException error) => $"rpc error: code = {error.StatusCode} desc = {error.Status.Detail}";
 
     /// <summary>Queues a request. Waits if the client is not reading the responses to earlier requests.</summary>
     public async Task EnqueueAsync(WatchRequest request, CancellationToken cancellationToken)
@@ -221,6 +225,10 @@ internal sealed class WatchStream : IDisposable
             if (state == WatchState.Closed) throw new QuorumException(QuorumError.Stopped, "the node has stopped");
             if (state == WatchState.Compacted) await EndAsync(watch, watch.Changes.CompactedRevision);
             else if (state == WatchState.Behind || !watch.Changes.TryWait()) _work.Writer.TryWrite(watch.Read);
+        }
+        catch (RpcException denial) when (denial.StatusCode == StatusCode.PermissionDenied)
+        {
+            await EndAsync(watch, reason: ToReason(denial));
         }
         catch (QuorumException tooLarge) when (tooLarge.Error == QuorumError.TooLarge)
         {

@@ -167,7 +167,6 @@ public sealed class ReconnectionTests
 
     [Theory]
     [InlineData(nameof(Kind.DeleteUser))]
-    [InlineData(nameof(Kind.SetPassword))]
     [InlineData(nameof(Kind.RevokeRole))]
     [InlineData(nameof(Kind.DeleteRole))]
     public async Task A_user_who_loses_access_gets_no_more_events(string change)
