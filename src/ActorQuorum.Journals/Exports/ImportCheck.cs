@@ -100,7 +100,7 @@ internal sealed class ImportCheck(ChainReader reader)
             }
 
             if (!id.IsOwn && !await ContinuesAsync(id, cancellationToken).AnyContext())
-                throw new InvalidLineException(line, "does not continue the events in the journal. To replace them, erase the id first");
+                throw new InvalidLineException(line, "does not continue the events in the journal. Export those, and erase the id first");
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed class ImportCheck(ChainReader reader)
         await foreach (var stored in pages.SelectMany(page => page).AnyContext())
         {
             if (wanted.TryGetValue(stored.SequenceNr, out var own) && !AreEqual(stored, own.Event))
-                throw new InvalidLineException(own, "differs from the one in the journal. To replace its events, erase the id first");
+                throw new InvalidLineException(own, "differs from the one in the journal. Export its events, and erase the id first");
         }
     }
 }

@@ -21,7 +21,7 @@ internal static class JournalRepairCommands
         };
         var exported = new Option<string>("--exported")
         {
-            Description = "The export that will replace the id. Nothing is erased if it is unreadable, or lacks the id's newest events.",
+            Description = "For a repair: the id's export, before any edit. Nothing is erased if the id has changed since.",
             HelpName = "file",
         };
         var confirmation = new Confirmation();
@@ -93,23 +93,15 @@ internal static class JournalRepairCommands
         });
     }
 
-    /// <summary>An actor can store events while an operator edits its export.</summary>
     private static async Task RequireExportedAsync(OpenJournal journal, string persistenceId, string path)
     {
-        var last = EventFile.Read(path).Where(item => item.PersistenceId == persistenceId).Select(GetNumber).DefaultIfEmpty().Max();
-        var place = await new ChainReader(journal.Router, isUrgent: false).FindAsync(KeyName.Of(persistenceId), CancellationToken.None);
-        if (place.Record.Head <= last) return;
+        var missing = await ExportComparison.FindMissingAsync(
+            journal.Router, journal.Snapshots, persistenceId, EventFile.Read(path), CancellationToken.None);
+        if (missing is null) return;
         throw new CommandFailedException(
             ExitCode.Usage,
-            $"'{EventOutput.Name(persistenceId)}' has events up to number {place.Record.Head}, but {path} ends at {last}. "
-            + "Nothing was erased. Stop its actor, and export it again. If you have removed all those events, leave out --exported.");
-
-        static long GetNumber(ExportItem item) => item switch
-        {
-            ExportedEvent next => next.Event.SequenceNr,
-            ExportedRecord record => record.Deleted.SequenceNr,
-            _ => 0,
-        };
+            $"{path} lacks {missing} of '{EventOutput.Name(persistenceId)}', so nothing was erased. Stop its actor, and export the id to "
+            + "another file. Copy what is new into the file that you will import, and give the unedited one to --exported.");
     }
 
     private static async Task<JournalImport> ImportAsync(OpenJournal journal, string path)

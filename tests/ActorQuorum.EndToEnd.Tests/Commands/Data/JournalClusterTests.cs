@@ -46,7 +46,7 @@ public sealed class JournalClusterTests : IAsyncLifetime
         (await RefuseAsync("journal erase bob --yes --key-prefix typo")).ShouldContain("'typo' is empty");
         (await RunAsync("journal erase nobody --yes")).ShouldStartWith("'nobody' had no events");
 
-        (await RefuseAsync($"journal erase bob --yes --exported {export}")).ShouldMatch("up to number 2, but .* ends at 1");
+        (await RefuseAsync($"journal erase bob --yes --exported {export}")).ShouldContain("lacks event 2");
         File.Delete(export);
         await RunAsync("journal export", export, "bob");
 

@@ -1,0 +1,34 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Exports;
+
+/// <summary>Checks a repair before its erasure, because an actor can write while an operator edits its export.</summary>
+internal static class ExportComparison
+{
+    /// <summary>Names something that the id has and the file lacks, or returns null. Payloads may differ.</summary>
+    public static async Task<string?> FindMissingAsync(
+        JournalRouter router, SlicedSnapshots snapshots, string persistenceId, IEnumerable<ExportItem> file,
+        CancellationToken cancellationToken)
+    {
+        var exported = file.Where(item => item.PersistenceId == persistenceId).Select(Identify).ToHashSet();
+        var reader = new ChainReader(router, isUrgent: false);
+        var before = await reader.FindAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext();
+        if (before.Record.IsErasing) return null;
+        await foreach (var item in new JournalExport(router, snapshots).ReadIdAsync(persistenceId, cancellationToken).AnyContext())
+            if (Identify(item) is { } stored && !exported.Contains(stored))
+                return $"{stored.Kind} {stored.Number}";
+        var after = await reader.FindAsync(before.Id, cancellationToken).AnyContext();
+        return after.Record == before.Record ? null : "the newest changes";
+    }
+
+    private static (string Kind, long Number, long Ticks, int Writer)? Identify(ExportItem item) => item switch
+    {
+        ExportedEvent { Event: var next } => ("event", next.SequenceNr, next.Timestamp, next.Writer),
+        ExportedSnapshot next => ("snapshot", next.SequenceNr, next.Whole.Timestamp.Ticks, 0),
+        ExportedRecord { Deleted.SequenceNr: > 0 and var last } => ("the delete up to event", last, 0, 0),
+        _ => null,
+    };
+}
