@@ -22,7 +22,7 @@ internal sealed class LastValidOptionsFactory<
         var key = (typeof(T), name);
         try
         {
-            var options = BoundSection.Bind(() => _inner.Create(name));
+            var options = Bind(name);
             _lastValid[name] = options;
             if (refused.Options.TryRemove(key, out _)) log.LogInformation("The settings for {Options} are valid again", typeof(T).Name);
             return options;
@@ -33,6 +33,19 @@ internal sealed class LastValidOptionsFactory<
                 log.LogError("{Options} keeps its last valid values: {Reason}", typeof(T).Name, error.Message);
             refused.Options[key] = error.Message;
             return last;
+        }
+    }
+
+    /// <summary>If the settings change during the binding, its result does not match them. So only a second refusal counts.</summary>
+    private T Bind(string name)
+    {
+        try
+        {
+            return BoundSection.Bind(() => _inner.Create(name));
+        }
+        catch (InvalidOperationException)
+        {
+            return BoundSection.Bind(() => _inner.Create(name));
         }
     }
 }

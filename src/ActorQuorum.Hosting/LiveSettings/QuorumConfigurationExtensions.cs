@@ -134,7 +134,7 @@ public static class QuorumConfigurationExtensions
 
     /// <summary>
     /// Keeps the last valid options, also while a stored setting has the wrong shape, such as a text for a list. The binder would leave
-    /// that option at its default.
+    /// that option at its default. Call this directly after the binding, because it checks the result.
     /// </summary>
     /// <typeparam name="TOptions">The type of the options.</typeparam>
     /// <param name="builder">The builder from <c>AddOptions</c>.</param>
@@ -147,7 +147,7 @@ public static class QuorumConfigurationExtensions
         where TOptions : class
     {
         ArgumentNullException.ThrowIfNull(section);
-        return builder.KeepLastValid().PostConfigure<IConfiguration>((options, configuration) =>
+        return builder.KeepLastValid().Configure<IConfiguration>((options, configuration) =>
         {
             foreach (var provider in (configuration as IConfigurationRoot)?.Providers.OfType<QuorumConfigurationProvider>() ?? [])
                 provider.RequireBound(section.Replace('/', ':'), options, Activator.CreateInstance<TOptions>(), configuration);

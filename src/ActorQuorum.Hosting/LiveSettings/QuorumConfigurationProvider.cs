@@ -78,7 +78,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         var shape = new OptionsShape(Data, _names, merged);
         if (shape.FindMisfit(section, options.GetType()) is var (name, expected)) throw Misfit(name, expected);
         if (new DroppedItems(shape, merged).Find(section, options.GetType(), options, defaults) is { } incomplete)
-            throw Misfit(incomplete, "a collection whose items .NET can all bind. Each argument of a constructor needs a value");
+            throw Misfit(incomplete, "completely bound when KeepLastValid runs: an item is repeated, or lacks a valid key or argument");
     }
 
     /// <summary>Forgets its cluster, and reads the settings of another one.</summary>
