@@ -38,10 +38,7 @@ public sealed class RepairTests : ProjectionRig
                     await new IdDeleter(router, "a", null).DeleteAsync(++deletedTo, null, default);
                     return $"the delete up to event {deletedTo}";
                 case 1:
-                    var id = KeyName.Of("a");
-                    var reader = new ChainReader(router, isUrgent: false);
-                    var manifest = new SnapshotManifest(new DateTime(step, DateTimeKind.Utc), new(4, "", [1]));
-                    await new SnapshotSaver(snapshots).SaveAsync(id, head, manifest, null, () => reader.FindAsync(id, default), default);
+                    await SaveAsync(snapshots, head, step);
                     return $"snapshot {head}";
                 case 2:
                     await new IdEraser(router, "a").EraseAsync(waitsForFiles: false, default);
@@ -53,4 +50,27 @@ public sealed class RepairTests : ProjectionRig
             return $"event {head}";
         }
     }));
+
+    [Fact]
+    public void An_import_does_not_replace_the_newer_state_of_an_id_without_events() => Run(() => Cluster.Run(async program =>
+    {
+        var router = Route(program);
+        var snapshots = new SlicedSnapshots(router, 1024, _ => router);
+        await SaveAsync(snapshots, sequenceNr: 0, ticks: 2);
+        var import = new JournalImport(router, snapshots, () => [new ExportedSnapshot("a", 0, CreateSnapshot(ticks: 1))]);
+
+        var error = await Assert.ThrowsAsync<QuorumException>(() => import.RunAsync(default));
+
+        error.Message.ShouldContain("newer snapshot");
+    }));
+
+    private static SnapshotManifest CreateSnapshot(long ticks) => new(new DateTime(ticks, DateTimeKind.Utc), new(4, "", [1]));
+
+    private static async Task SaveAsync(SlicedSnapshots snapshots, long sequenceNr, long ticks)
+    {
+        var id = KeyName.Of("a");
+        var reader = new ChainReader(snapshots.Router, isUrgent: false);
+        var saver = new SnapshotSaver(snapshots);
+        await saver.SaveAsync(id, sequenceNr, CreateSnapshot(ticks), null, () => reader.FindAsync(id, default), default);
+    }
 }

@@ -63,6 +63,9 @@ internal sealed class HostedProjection(
             abort.Cancel();
         });
         await process.Begun.WaitAsync(s_startPatience, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (process.Begun.IsCompleted) return;
+        Logging.GetLogger(system, MeterName).Warning(
+            "The projection {0} is slow to start. If it is new, it misses the events that are deleted until it has registered.", name);
     }
 
     public Task<HealthCheckResult> CheckHealthAsync(AkkaHealthCheckContext context, CancellationToken cancellationToken = default)

@@ -2,10 +2,8 @@ using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Commands;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
-using ActorQuorum.Journals.Slicing;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 
@@ -21,7 +19,7 @@ internal static class JournalRepairCommands
         };
         var exported = new Option<string>("--exported")
         {
-            Description = "For a repair: the id's export, before any edit. Nothing is erased if the id has changed since.",
+            Description = "For a repair: the id's export, before any edit. Nothing is erased if the id has data that it lacks.",
             HelpName = "file",
         };
         var confirmation = new Confirmation();
