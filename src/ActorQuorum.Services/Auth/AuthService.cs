@@ -84,8 +84,10 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     {
         RejectHashedPassword(request.Password, request.HashedPassword);
 
+        var current = access.State.Users.GetValueOrDefault(request.Name)?.PasswordHash ?? default;
+
         // As in etcd, the user cannot log in after a change to an empty password.
-        var hash = request.Password.Length == 0 ? ByteString.Empty : await HashAsync(request.Password, context);
+        var hash = request.Password.Length == 0 ? ByteString.Empty : await HashAsync(request.Password, context, current);
         return new() { Header = await ChangeAsync(new() { Kind = Kind.SetPassword, User = request.Name, Secret = hash }, context) };
     }
 
@@ -178,8 +180,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
             : throw AuthRefusal.LoginFailed.ToException();
     }
 
-    private async Task<ByteString> HashAsync(string password, ServerCallContext context) =>
-        UnsafeByteOperations.UnsafeWrap(await passwords.RunAsync(() => PasswordHash.Create(password), context.CancellationToken));
+    private async Task<ByteString> HashAsync(string password, ServerCallContext context, ReadOnlyMemory<byte> current = default) =>
+        ByteString.CopyFrom(await passwords.RunAsync(() => PasswordHash.Change(password, current.Span), context.CancellationToken));
 
     private async Task<ResponseHeader> ChangeAsync(AuthChange change, ServerCallContext context)
     {

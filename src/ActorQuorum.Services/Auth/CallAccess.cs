@@ -23,6 +23,10 @@ internal sealed class CallAccess(
 {
     private const string Bearer = "Bearer ";
 
+    /// <summary>Clients open an unavailable stream again, and can log in then.</summary>
+    private static readonly Status s_needsNewLogin =
+        new(StatusCode.Unavailable, "actorquorum: this stream needs a new login, so open it again");
+
     private static readonly FrozenDictionary<string, Rule>.AlternateLookup<ReadOnlySpan<char>> s_services = new Dictionary<string, Rule>
     {
         ["/etcdserverpb.KV"] = Rule.Data,
@@ -156,19 +160,25 @@ internal sealed class CallAccess(
         return AccessRules.CheckKeys(auth, GetCaller(auth, context), KeyAccess.Read, keys);
     }
 
-    /// <summary>Checks an open stream before it sends more. It outlives its token and its password, but not its permission.</summary>
-    /// <param name="name">The user that has opened it, or none if authentication was disabled then.</param>
+    /// <summary>Returns the user of a call as it is now, or null.</summary>
+    /// <exception cref="RpcException">The token is invalid.</exception>
+    public AuthUser? FindUser(ServerCallContext context)
+    {
+        var auth = State;
+        return auth.Users.GetValueOrDefault(GetCaller(auth, context).User ?? "");
+    }
+
+    /// <summary>Checks an open stream before it sends more. It outlives its token, but not its password or its permission.</summary>
+    /// <param name="opener">The user at the start of the stream, or null if authentication was disabled then.</param>
     /// <param name="keys">The keys that it reads.</param>
     /// <exception cref="RpcException">It may not read them any more.</exception>
-    public void CheckStream(string? name, KeyInterval keys)
+    public void CheckStream(AuthUser? opener, KeyInterval keys)
     {
         var auth = State;
         if (!auth.IsEnabled) return;
-
-        // Clients open an unavailable stream again, and can log in then.
-        if (string.IsNullOrEmpty(name))
-            throw new Status(StatusCode.Unavailable, "actorquorum: authentication was enabled, so open the stream again").ToException();
-        if (!auth.Users.TryGetValue(name, out var user)) throw AuthRefusal.BadToken.ToException();
+        if (opener is null) throw s_needsNewLogin.ToException();
+        if (!auth.Users.TryGetValue(opener.Name, out var user)) throw AuthRefusal.BadToken.ToException();
+        if (!user.PasswordHash.Span.SequenceEqual(opener.PasswordHash.Span)) throw s_needsNewLogin.ToException();
         if (!auth.Permits(user, KeyAccess.Read, keys))
             throw IsStarting ? EarlyRefusals.Starting.ToException() : AuthRefusal.Denied.ToException();
     }

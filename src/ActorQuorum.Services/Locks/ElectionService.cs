@@ -4,6 +4,7 @@ using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
+using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -54,7 +55,7 @@ internal sealed class ElectionService(
     public override async Task Observe(LeaderRequest request, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
         var store = createCall(context).Store;
-        var user = access.GetCaller(context).User;
+        var user = access.FindUser(context);
 
         // SendAsync flushes each response itself, with a timeout.
         responseStream.WriteOptions = new(WriteFlags.BufferHint);
@@ -83,20 +84,20 @@ internal sealed class ElectionService(
     /// candidate joins.
     /// </summary>
     private async Task ObserveOneAsync(
-        QuorumStore store, string? user, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
+        QuorumStore store, AuthUser? user, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
         var token = context.CancellationToken;
         var (key, isCandidate, revision) = await SendLeaderAsync(store, name, responseStream, context);
         var keys = isCandidate ? new KeyInterval(key!.Memory, default) : Candidate.AllKeys(name);
         await foreach (var changes in store.WatchAsync(keys, revision + 1, token))
         {
+            access.CheckStream(user, keys);
             if (key is null) return;
             foreach (var change in changes.Changes)
             {
                 if (isCandidate != CandidateKey.Matches(name, change.Key.Span, change.Entry?.Lease ?? 0)) return;
                 if (!change.Key.Span.SequenceEqual(key.Span)) continue;
                 if (change.Entry is not { } entry) return;
-                access.CheckStream(user, keys);
                 await SendAsync(new() { Header = node.HeaderAt(changes.Revision), Kv = entry.ToMessage() }, responseStream, context);
             }
         }

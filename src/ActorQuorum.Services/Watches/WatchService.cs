@@ -24,7 +24,7 @@ internal sealed class WatchService(
         if (IServedNode.Of(node) is not { } watched)
             throw new RpcException(new Status(StatusCode.Unimplemented, "actorquorum: this kind of node does not support watches"));
         var call = ClientCall.Of(context);
-        string? user = null;
+        AuthUser? user = null;
         using var stream = new WatchStream(node, watched.Watches, options, _events, keys => GetAccessError(context, keys, ref user), time)
         {
             CheckAccess = watch => access.CheckStream(user, watch.Changes.Options.Keys),
@@ -49,13 +49,13 @@ internal sealed class WatchService(
         }
     }
 
-    private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref string? user)
+    private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref AuthUser? user)
     {
         var early = access.EarlyRefusals;
         try
         {
             CallAccess.ThrowIf(access.CheckRead(context, keys));
-            if (string.IsNullOrEmpty(user)) user = access.GetCaller(context).User;
+            user ??= access.FindUser(context);
             return null;
         }
         catch (RpcException error) when (early.Includes(error.Status))

@@ -69,6 +69,10 @@ public sealed class PermissionTests : IAsyncLifetime, IAsyncDisposable
         using var observer = elections.Observe(new() { Name = Key("e") }, _alice);
         (await observer.ResponseStream.MoveNext()).ShouldBeTrue();
 
+        await auth.UserChangePasswordAsync(new() { Name = "alice", Password = "a" }, _root);
+        await elections.ProclaimAsync(new() { Leader = leader, Value = Key("same password") }, _root);
+        (await observer.ResponseStream.MoveNext()).ShouldBeTrue();
+
         await auth.UserRevokeRoleAsync(new() { Name = "alice", Role = "root" }, _root);
         await elections.ProclaimAsync(new() { Leader = leader, Value = Key("second") }, _root);
 

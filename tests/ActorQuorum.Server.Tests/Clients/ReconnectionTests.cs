@@ -167,9 +167,11 @@ public sealed class ReconnectionTests
 
     [Theory]
     [InlineData(nameof(Kind.DeleteUser))]
+    [InlineData(nameof(Kind.SetPassword))]
+    [InlineData(nameof(Kind.DeleteUser), nameof(Kind.AddUser), nameof(Kind.GrantRole))]
     [InlineData(nameof(Kind.RevokeRole))]
     [InlineData(nameof(Kind.DeleteRole))]
-    public async Task A_user_who_loses_access_gets_no_more_events(string change)
+    public async Task A_user_who_loses_access_gets_no_more_events(params string[] changes)
     {
         await using var served = await ServedNode.StartAsync();
         await served.AddAliceAsync("own/");
@@ -178,7 +180,8 @@ public sealed class ReconnectionTests
         await using var watch = store.WatchAsync(StoreRange.Of("own/secret"), revision).GetAsyncEnumerator();
         await watch.MoveNextAsync().AsTask().InTime();
 
-        await served.Node.ChangeAsync(new() { Kind = Enum.Parse<Kind>(change), User = "alice", Role = "own" });
+        foreach (var change in changes)
+            await served.Node.ChangeAsync(new() { Kind = Enum.Parse<Kind>(change), User = "alice", Role = "own" });
         await served.Store.PutAsync("own/secret", "second");
 
         var error = await Should.ThrowAsync<QuorumException>(() => watch.MoveNextAsync().AsTask().InTime());

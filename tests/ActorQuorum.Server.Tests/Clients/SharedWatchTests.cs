@@ -4,7 +4,10 @@ using ActorQuorum.Client.Watches;
 using ActorQuorum.Commands;
 using ActorQuorum.Copies;
 using ActorQuorum.Locks;
+using ActorQuorum.Node;
 using ActorQuorum.Server.Tests.Auth;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 
@@ -156,7 +159,9 @@ public sealed class SharedWatchTests
 
         // The quiet watch could not resume after the compaction, so it must keep its stream.
         await served.CompactAsync();
-        await served.Node.SetPasswordAsync(TestUsers.Root.Password);
+        var hash = PasswordHash.Change(TestUsers.Root.Password, IServedNode.Of(served.Node)!.Auth.Users["root"].PasswordHash.Span);
+        await served.Node.ChangeAsync(
+            new() { Kind = AuthChange.Types.Kind.SetPassword, User = "root", Secret = ByteString.CopyFrom(hash) });
         var next = await served.Store.PutAsync("new", "").InTime();
         var arrivals = Enumerable.Range(0, 2 * SharedWatches.OrdinaryStreams)
             .Select(_ => store.WatchAsync(StoreRange.Of("new"), next).FirstAsync().AsTask());

@@ -36,6 +36,10 @@ internal static class PasswordHash
         return hash;
     }
 
+    /// <summary>Keeps the hash of an unchanged password, so that its user's watches continue.</summary>
+    public static byte[] Change(string password, ReadOnlySpan<byte> current) =>
+        current is [Format, ..] && Matches(password, current) ? current.ToArray() : Create(password);
+
     /// <summary>Verifies a password. An empty hash never matches, but takes just as long to check.</summary>
     public static bool Matches(string password, ReadOnlySpan<byte> hash)
     {
