@@ -7,6 +7,9 @@ namespace ActorQuorum.EndToEnd.Tests.Samples;
 /// <summary>Runs each sample as described in its header comment.</summary>
 public sealed class SampleTests : IAsyncLifetime
 {
+    /// <summary>A command is refused if a starting member does not name its processors within an election timeout.</summary>
+    private const string PatientNodes = RealCluster.SteadyLeader + "actorquorum.limits.request-timeout = 50s";
+
     private SampleProcesses Programs { get; } = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -38,7 +41,7 @@ public sealed class SampleTests : IAsyncLifetime
     [Trait("Row", "CO-2")]
     public async Task A_replicated_counter()
     {
-        var file = Programs.Folder.Write("cluster.conf", SampleProcesses.DescribeCluster(3) + RealCluster.SteadyLeader);
+        var file = Programs.Folder.Write("cluster.conf", SampleProcesses.DescribeCluster(3) + PatientNodes);
         CliProcess[] counters = [.. Enumerable.Range(1, 3).Select(i => Programs.Start("ReplicatedCounter", file, $"n{i}"))];
         foreach (var counter in counters) await counter.WaitForOutputAsync("Type numbers");
         foreach (var (counter, sum) in counters.Zip([5, 10, 15]))
@@ -60,8 +63,7 @@ public sealed class SampleTests : IAsyncLifetime
     public async Task A_replicated_counter_whose_handler_changes_under_writes()
     {
         var shipped = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "config", "cluster.conf"));
-        var file = Programs.Folder.Write(
-            "cluster.conf", $"{shipped}{SampleProcesses.DescribeCluster(3)}actorquorum.limits.request-timeout = 50s");
+        var file = Programs.Folder.Write("cluster.conf", shipped + SampleProcesses.DescribeCluster(3) + PatientNodes);
         CliProcess[] counters = [.. Enumerable.Range(1, 3).Select(i => Programs.Start("ReplicatedCounter", file, $"n{i}"))];
         var sum = 0;
         (await AddAsync(counters[0], "1,000")).ShouldBeFalse();
