@@ -187,12 +187,15 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             if (isStored || !id.Keeps(sequenceNr) || !(id.IsOwn || isConfirmed)) continue;
 
             // Without events, all snapshots have one number, so an older one would replace the actor's state.
-            if (sequenceNr == 0 && stored.Exists(listed => listed.Manifest.Timestamp > whole.Timestamp))
+            var hasNewer = stored.Exists(listed => listed.Manifest.Timestamp > whole.Timestamp);
+            if (sequenceNr == 0 && hasNewer)
             {
                 throw new QuorumException(
                     QuorumError.Refused,
                     $"'{persistenceId}' has a newer snapshot than {Source}. Remove its line, or erase the id. Then import again.");
             }
+
+            if (hasNewer && !id.IsEdited) continue;
 
             // An earlier import of the same length can have had other events.
             if (!id.IsEdited && id.Place.Record.Head > 0 && whole.Basis is { } made && made.SequenceNr <= id.Highest

@@ -64,6 +64,25 @@ public sealed class RepairTests : ProjectionRig
         error.Message.ShouldContain("newer snapshot");
     }));
 
+    [Fact]
+    public void An_import_keeps_a_newer_snapshot_of_the_same_events() => Run(() => Cluster.Run(async program =>
+    {
+        var router = Route(program);
+        var snapshots = new SlicedSnapshots(router, 1024, _ => router);
+        await new SlicedWriter(router).WriteAsync(Record("a", 1, count: 1, ticks: 1));
+        await SaveAsync(snapshots, sequenceNr: 1, ticks: 2);
+        List<ExportItem> file = [];
+        await foreach (var item in new JournalExport(router, snapshots).ReadIdAsync("a", default)) file.Add(item);
+        await new IdEraser(router, "a").EraseAsync(waitsForFiles: false, default);
+        await new JournalImport(router, snapshots, () => file).RunAsync(default);
+        await SaveAsync(snapshots, sequenceNr: 1, ticks: 3);
+        var import = new JournalImport(router, snapshots, () => file);
+
+        await import.RunAsync(default);
+
+        import.Snapshots.ShouldBe(0);
+    }));
+
     private static SnapshotManifest CreateSnapshot(long ticks) => new(new DateTime(ticks, DateTimeKind.Utc), new(4, "", [1]));
 
     private static async Task SaveAsync(SlicedSnapshots snapshots, long sequenceNr, long ticks)
