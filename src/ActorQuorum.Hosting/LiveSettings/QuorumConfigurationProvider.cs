@@ -78,7 +78,11 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         var shape = new OptionsShape(Data, _names, merged);
         if (shape.FindMisfit(section, options.GetType()) is var (name, expected)) throw Misfit(name, expected);
         if (new DroppedItems(shape, merged).Find(section, options.GetType(), options, defaults) is { } incomplete)
-            throw Misfit(incomplete, "completely bound when KeepLastValid runs: an item is repeated, or lacks a valid key or argument");
+        {
+            throw new InvalidOperationException(
+                $"The options lack an item of '{prefix}{incomplete.Replace(':', '/')}'. Check that no item is repeated, "
+                + "and that each has all values that its type needs. Call KeepLastValid after the options are bound.");
+        }
     }
 
     /// <summary>Forgets its cluster, and reads the settings of another one.</summary>
