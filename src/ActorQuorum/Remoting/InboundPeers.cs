@@ -52,7 +52,7 @@ internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
             try
             {
                 header = DecodeHeader(bytes, out var body);
-                if (peers.Accept(header))
+                if (peers.Accept(header, isFromLeader: kind is "AE" or "HB" or "SO"))
                 {
                     var traffic = peers.GetTraffic(header.From);
                     traffic?.RecordReceived(bytes.Length);

@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Log;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 
@@ -36,6 +37,12 @@ internal sealed record PeerOptions
 
     public bool TakesBackups { get; init; }
 
+    /// <summary>Returns this node's <see cref="MessageHeader.UsersEntry"/>.</summary>
+    public Func<LogPosition> FindUsersEntry { get; init; } = static () => default;
+
+    /// <summary>Gets the <see cref="MessageHeader.UsersEntry"/> of a leader's message, before any actor gets that message.</summary>
+    public Action<LogPosition>? HearLeader { get; init; }
+
     /// <summary>Returns the feature level that this node has applied. The constant election has no log, so its level never rises.</summary>
     public Func<int> ClusterLevel { get; init; } = static () => FeatureLevel.Initial;
 
@@ -58,5 +65,6 @@ internal sealed record PeerOptions
     public MessageHeader CreateHeader(MemberId to) => new(ClusterId, Self, to, Incarnation, Process)
     {
         ProtocolVersion = ProtocolVersion, SupportedLevel = SupportedLevel, Contact = Contact, TakesBackups = TakesBackups,
+        UsersEntry = FindUsersEntry(),
     };
 }

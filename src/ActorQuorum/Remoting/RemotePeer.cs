@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Log;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Lanes;
@@ -94,7 +95,8 @@ internal sealed class RemotePeer
             _ => _node,
         };
         var headers = _headers;
-        if (headers.ProtocolVersion != _self.ProtocolVersion) _headers = headers = new(_self.CreateHeader(Id));
+        if (headers.ProtocolVersion != _self.ProtocolVersion || headers.UsersEntry != _self.FindUsersEntry())
+            _headers = headers = new(_self.CreateHeader(Id));
         var header = PeerRouting.IncludesContact(message) ? headers.Full : headers.Short;
         Lane.Send(receiver, header, message);
     }
@@ -103,6 +105,8 @@ internal sealed class RemotePeer
     private sealed class Headers(MessageHeader header)
     {
         public uint ProtocolVersion { get; } = header.ProtocolVersion;
+
+        public LogPosition UsersEntry { get; } = header.UsersEntry;
 
         public byte[] Full { get; } = MessageEncoding.EncodeHeader(header);
 

@@ -17,7 +17,7 @@ internal sealed partial class RemotePeers
     /// </summary>
     private static readonly TimeSpan s_reconnectPeriod = TimeSpan.FromSeconds(1);
 
-    public bool Accept(in MessageHeader header)
+    public bool Accept(in MessageHeader header, bool isFromLeader = false)
     {
         var peer = _peers.GetValueOrDefault(header.From);
         var refusal = PeerGate.Validate(_options, header, peer is not null);
@@ -33,6 +33,7 @@ internal sealed partial class RemotePeers
 
         if (peer!.Process != header.Process) OnProcessChanged(peer, header.Process);
         peer.TakesBackups = header.SupportedLevel >= FeatureLevel.BackupNotices ? header.TakesBackups : null;
+        if (isFromLeader) _options.HearLeader?.Invoke(header.UsersEntry);
         if (!peer.IsConnected && peer.LoggedAsConnected == false && header.Contact is { } contact) CompareAddresses(peer, contact);
         return true;
     }

@@ -28,6 +28,7 @@ internal sealed class GuardSearch(Random random)
         {
             CheckLevel();
             CheckReplay();
+            CheckCatchUp();
             CheckGiveUps();
             if (step < 10) CheckPassword();
         }
@@ -76,6 +77,40 @@ internal sealed class GuardSearch(Random random)
         var rest = isReplaced ? [] : lines[applied..];
         guard.GetState(state).IsEnabled.ShouldBe(rest.Any(line => line is "enable" or "disable"));
         guard.IsReplaying(state).ShouldBe(rest.Any(line => line is not ("put" or "grant" or "noop")));
+    }
+
+    /// <summary>A member without a log admits nobody until it has its leader's users. The leader may be starting too.</summary>
+    private void CheckCatchUp()
+    {
+        var later = random.Few(6, () => random.Pick("enable", "disable", "user add ann", "user delete ann", "put"));
+        string[] lines = ["user add root", "user grant root root", .. later];
+        var log = lines.Select((line, at) =>
+            new Entry(at + 1, 1, EntryKind.Command, line == "put" ? StoredText.Put("a", "") : Drive.Auth(line))).ToList();
+        var store = new KeyValueStore().Load();
+        List<PublishedState> states = [store.Publish(0, 0)];
+        foreach (var entry in log)
+        {
+            store.Apply(entry.Index, entry.Payload);
+            states.Add(store.Publish(entry.Index, entry.Term));
+        }
+
+        var final = states[^1];
+        var hasRestarted = random.OneIn(2);
+        var leader = new StartupAuthGuard(hasRestarted ? log : []);
+        var applied = hasRestarted ? 1 + random.Next(states.Count) : states.Count;
+        var told = states.Take(applied).Select(leader.FindUsersEntry).ToList()[^1];
+        if (!lines.Any(line => line is "enable" or "disable")) told.Index.ShouldBe(0);
+
+        for (var successions = 0; successions < 2; successions++)
+        {
+            var member = new StartupAuthGuard([]);
+            member.HearLeader(told);
+            member.HearLeader(new(100, 1));
+            foreach (var state in states.Where(state => final.View.Auth.IsEnabled && state.View.Auth.Version != final.View.Auth.Version))
+                (member.GetState(state), member.IsReplaying(state)).ShouldBe((AuthState.Locked, true));
+            (member.GetState(final), member.IsReplaying(final)).ShouldBe((final.View.Auth, false));
+            told = member.FindUsersEntry(states[random.Next(states.Count)]);
+        }
     }
 
     private void CheckGiveUps()

@@ -110,8 +110,11 @@ internal sealed partial class RaftInstance
         RealEnvironment? environment = null;
         try
         {
-            environment = await RealEnvironment.StartAsync(services, identity, storage, () => machine.Level, cancellationToken)
-                .ConfigureAwait(false);
+            var auth = new StartupAuthGuard(storage.ReadNotableEntries());
+            ReplicaView? view = null;
+            environment = await RealEnvironment.StartAsync(
+                services, identity, storage, () => machine.Level, () => view is null ? default : auth.FindUsersEntry(view.State),
+                auth.HearLeader, cancellationToken).ConfigureAwait(false);
             environment.StartOtherDisk = services.Builder.Machine?.StartDisk;
             if (environment.Frames is { } frames) await frames.StartAsync(cancellationToken).ConfigureAwait(false);
             var replica = new Replica(options, identity, storage, machine, environment.Peers, loggers.CreateLogger)
@@ -135,7 +138,7 @@ internal sealed partial class RaftInstance
                 Tally = services.Tally,
                 GetCollectorPauses = GC.GetTotalPauseDuration,
             };
-            var view = replica.View;
+            view = replica.View;
             view.Origin = services.Origin;
             view.RoleChanged += _ => changed();
             view.RoleChanged += change =>
@@ -144,7 +147,6 @@ internal sealed partial class RaftInstance
             // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
             view.MembersChanged += changed;
             var isLongReplay = storage.Durable.IsLongReplay();
-            var auth = new StartupAuthGuard(storage.ReadNotableEntries());
             var actors = new RaftActors(environment.Actors, replica);
             storage.ForgetCommands();
             environment.Open(environment.Actors.Node, view);

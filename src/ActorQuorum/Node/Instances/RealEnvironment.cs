@@ -5,6 +5,7 @@ using ActorQuorum.Compatibility.Frames;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.Durability.Log;
 using ActorQuorum.Hosting;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
@@ -70,8 +71,8 @@ internal sealed class RealEnvironment : IAsyncDisposable
     /// <summary>Creates the actor system of a Raft node, and listens for peers.</summary>
     /// <exception cref="IOException">The peer port is in use.</exception>
     public static async Task<RealEnvironment> StartAsync(
-        LastingServices services, ClusterIdentity identity, LiveStorage storage, Func<int> clusterLevel,
-        CancellationToken cancellationToken)
+        LastingServices services, ClusterIdentity identity, LiveStorage storage, Func<int> clusterLevel, Func<LogPosition> findUsersEntry,
+        Action<LogPosition> hearLeader, CancellationToken cancellationToken)
     {
         var options = services.Options;
         var (addresses, stored) = (new AdvertisedAddresses(identity.Self, identity.Members), storage.Durable.LatestMembership());
@@ -96,6 +97,8 @@ internal sealed class RealEnvironment : IAsyncDisposable
                 .ToDictionary(member => member.Id, member => new PeerAddress(member.Name, member.PeerAddress)),
             DialAddresses = options.PeerDialAddresses,
             ClusterLevel = clusterLevel,
+            FindUsersEntry = findUsersEntry,
+            HearLeader = hearLeader,
             TakesBackups = options.Backup.Directory is not null,
             UnknownPeerLimit = Membership.MaxMembers,
             FrameSizeBytes = options.Limits.FrameSizeBytes,

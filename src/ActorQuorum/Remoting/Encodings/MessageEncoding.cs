@@ -95,6 +95,8 @@ internal static partial class MessageEncoding
             Process = header.Process,
             SupportedLevel = (uint)header.SupportedLevel,
             TakesBackups = header.TakesBackups,
+            UsersIndex = (ulong)header.UsersEntry.Index,
+            UsersTerm = (ulong)header.UsersEntry.Term,
         };
         if (header.Contact is { } contact)
         {
@@ -139,6 +141,7 @@ internal static partial class MessageEncoding
             ProtocolVersion = wire.ProtocolVersion,
             SupportedLevel = (int)Math.Clamp(wire.SupportedLevel, FeatureLevel.Initial, int.MaxValue),
             TakesBackups = wire.TakesBackups,
+            UsersEntry = new(Number(wire.UsersIndex), Number(wire.UsersTerm)),
             Contact = wire.Port == 0
                 ? null
                 : new SenderContact(

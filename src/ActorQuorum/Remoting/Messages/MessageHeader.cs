@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Log;
 using ActorQuorum.Platform;
 
 namespace ActorQuorum.Remoting.Messages;
@@ -16,6 +17,9 @@ internal readonly record struct MessageHeader(ulong ClusterId, MemberId From, Me
     public int SupportedLevel { get; init; } = FeatureLevel.Current;
 
     public bool TakesBackups { get; init; }
+
+    /// <summary>The entry that a starting member must apply before it admits clients, if the sender is its leader.</summary>
+    public LogPosition UsersEntry { get; init; }
 
     /// <summary>The sender's name and address. Null in messages to nodes that already know the sender.</summary>
     public SenderContact? Contact { get; init; }
