@@ -1,5 +1,6 @@
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Logging;
+using ActorQuorum.Cli.Native;
 using ActorQuorum.Configuration;
 using ActorQuorum.RoleScripting;
 using Serilog.Extensions.Logging;
@@ -12,6 +13,7 @@ internal static class RaftRun
     /// <returns>The exit code of the process.</returns>
     public static async Task<int> RunAsync(NodeOptions options, bool debug, bool follow)
     {
+        HugePages.Request();
         var service = new ServiceManager();
         using var stop = new StopRequests(follow);
         using var log = LogSetup.Create(options, debug);

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using ActorQuorum.Cli.Native;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
@@ -70,6 +71,24 @@ public sealed class RuntimeTests
 
         static int GetNiceness() =>
             int.Parse(File.ReadAllText("/proc/thread-self/stat").Split(") ")[^1].Split(' ')[16], CultureInfo.InvariantCulture);
+    }
+
+    [Fact]
+    public void Only_the_code_and_the_tables_get_huge_pages_and_only_if_the_system_allows_them()
+    {
+        string[] maps =
+        [
+            "1000-2000 r--p 00000000 fe:00 7     /my  tools/aq",
+            "2000-4000 r-xp 00001000 fe:00 7     /my  tools/aq",
+            "4000-5000 rw-p 00003000 fe:00 7     /my  tools/aq",
+            "5000-a000 rw-p 00000000 00:00 0 ",
+            "a000-b000 rw-p 00000000 00:00 0     [heap]",
+            "b000-c000 r-xp 00001000 fe:00 8     /usr/lib/libc.so.6",
+            "c000-f000 rw-p 00000000 00:00 0 ",
+        ];
+
+        HugePages.FindRanges("always [madvise] never", maps, "/my  tools/aq").ShouldBe([(0x2000, 0x4000), (0x5000, 0xa000)]);
+        HugePages.FindRanges("always madvise [never]", maps, "/my  tools/aq").ShouldBeEmpty();
     }
 
     /// <summary>The names of all threads. Linux truncates them to 15 characters.</summary>
