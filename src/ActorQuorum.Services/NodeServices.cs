@@ -120,7 +120,7 @@ internal sealed class NodeServices : IDisposable
         registry.Add(new WatchService(_node, Access, _watches, _batches, _audit, _host.Time), WatchBase.BindService);
         registry.Add(new ClusterService(_node, Access, _host.IsTls), Cluster.BindService);
         registry.Add(new AuthService(_node, Access, new PasswordQueue()), Etcd.Wire.Auth.BindService);
-        registry.Add(new MaintenanceService(_node, _host.Time), Maintenance.BindService);
+        registry.Add(new MaintenanceService(_node, Access, _host.Time), Maintenance.BindService);
         if (IServedNode.Of(_node) is not null)
         {
             registry.Add(new LockService(_node, CreateCandidate), Etcd.Wire.V3Lock.Lock.BindService);

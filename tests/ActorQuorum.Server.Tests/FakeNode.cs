@@ -133,6 +133,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)
     {
         LastConsistency = consistency;
+        if (MissesLeases && BlocksRequests) return AnswerAsync(() => Refusal.NoSuchLease.At(0), cancellationToken);
         if (MissesLeases) return Task.FromResult(Refusal.NoSuchLease.At(0));
         var isBlocked = BlocksLinearizableQueries && consistency == Consistency.Linearizable;
 

@@ -7,7 +7,7 @@ using ActorQuorum.Platform.LocalFiles;
 namespace ActorQuorum.Cli.Offline;
 
 /// <summary>
-/// Downloads a snapshot from the first node that sends one. The file gets its final name only after it has been flushed and verified.
+/// Downloads a snapshot from one of the nodes. The file gets its final name only after it has been flushed and verified.
 /// </summary>
 internal static class SnapshotDownload
 {
@@ -15,7 +15,7 @@ internal static class SnapshotDownload
 
     /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
     public static Task<SnapshotSummary> SaveAsync(Session session, string path, TimeSpan timeout, CancellationToken cancellationToken) =>
-        AskEachAsync(session, endpoint => SaveAsync(endpoint, path, cancellationToken), timeout, cancellationToken);
+        new BackupSources(session, timeout, cancellationToken).AskEachAsync(endpoint => SaveAsync(endpoint, path, cancellationToken));
 
     /// <summary>Writes a snapshot to standard output. Once it has begun, no other node can take over.</summary>
     /// <exception cref="CommandFailedException">The output is incomplete.</exception>
@@ -24,7 +24,7 @@ internal static class SnapshotDownload
         if (!Console.IsOutputRedirected)
             throw new CommandFailedException(ExitCode.Usage, "a snapshot is binary, so redirect the output to a file or a program.");
         using var output = new SnapshotOutput();
-        await AskEachAsync(session, PrintFromAsync, timeout, cancellationToken);
+        await new BackupSources(session, timeout, cancellationToken).AskEachAsync(PrintFromAsync);
         await Console.Error.WriteLineAsync($"Wrote {output.SizeBytes} bytes, and verified their hash.");
 
         async Task<bool> PrintFromAsync(Endpoint endpoint)
@@ -42,33 +42,6 @@ internal static class SnapshotDownload
 
             output.Complete();
             return true;
-        }
-    }
-
-    private static async Task<T> AskEachAsync<T>(
-        Session session, Func<Endpoint, Task<T>> download, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        try
-        {
-            var rules = CallRules.Read(timeout) with { SkipsProbes = true };
-            return await session.Runner.StreamAsync(AttemptAsync, rules, TimeProvider.System, cancellationToken);
-        }
-        catch (CallFailedException failure)
-        {
-            throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {failure.Message}.");
-        }
-
-        async Task<T> AttemptAsync(StreamAttempt attempt)
-        {
-            try
-            {
-                return await download(attempt.Endpoint);
-            }
-            catch (CallFailedException e) when (e.Failure is not (CallFailure.NotSent or CallFailure.NotTaken))
-            {
-                // Another node may succeed. But no node is asked twice, because a download can be large.
-                throw new CallFailedException(CallFailure.AnswerLost, e.Message, e) { Address = e.Address, IsLasting = true };
-            }
         }
     }
 

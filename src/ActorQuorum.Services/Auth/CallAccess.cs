@@ -51,7 +51,7 @@ internal sealed class CallAccess(
         /// </summary>
         Administration = 0,
 
-        /// <summary>Like <see cref="Administration"/>, but checked later, by <see cref="CheckMemberChangeAsync"/>.</summary>
+        /// <summary>Like <see cref="Administration"/>, but checked later, by <see cref="CheckWithCurrentUsersAsync"/>.</summary>
         MemberChange,
 
         /// <summary>
@@ -83,6 +83,9 @@ internal sealed class CallAccess(
 
     /// <summary>Read this before a call is checked, because the node can catch up between the check and the response.</summary>
     public EarlyRefusals EarlyRefusals => new(IsStarting ? State : null);
+
+    /// <summary>Whether authentication may be enabled although this node's state says otherwise. Its first leader will tell.</summary>
+    public bool MayLackUsers => IsStarting && !State.IsEnabled;
 
     private bool IsStarting => startup is { IsStarting: true };
 
@@ -134,11 +137,11 @@ internal sealed class CallAccess(
     }
 
     /// <summary>
-    /// Authorizes a membership change, which the state machine does not check. A linearizable read comes first, because a node that
-    /// has just joined does not know the users yet.
+    /// Authorizes a change to members or alarms, which the state machine does not check. A linearizable read comes first, because a node
+    /// that is behind does not know the users yet.
     /// </summary>
     /// <exception cref="RpcException">The caller is not root, or there are no users and the call comes from another machine.</exception>
-    public async Task CheckMemberChangeAsync(ServerCallContext context)
+    public async Task CheckWithCurrentUsersAsync(ServerCallContext context)
     {
         await node.QueryAsync(ReadProbe.Barrier, Consistency.Linearizable, context.CancellationToken);
         CheckAdministration(State, context);

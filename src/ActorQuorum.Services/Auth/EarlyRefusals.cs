@@ -27,5 +27,5 @@ internal readonly record struct EarlyRefusals(AuthState? Users)
             || error == AuthRefusal.OldCredentials.Error
 
             // If the node knows that authentication is enabled, it asks for a login. Root may need one to repair the cluster.
-            || (error == AuthRefusal.NoUser.Error && Users == AuthState.Locked));
+            || (error == AuthRefusal.NoUser.Error && (Users == AuthState.Locked || !Users.IsEnabled)));
 }

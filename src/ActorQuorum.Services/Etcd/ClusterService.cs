@@ -104,7 +104,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
             throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node cannot change its members").ToException();
         }
 
-        await access.CheckMemberChangeAsync(context);
+        await access.CheckWithCurrentUsersAsync(context);
         try
         {
             return [.. ToWire(await change(membership), context)];

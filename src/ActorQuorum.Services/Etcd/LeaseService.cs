@@ -49,6 +49,9 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         // Check the user here, because the leader does not. Key permissions are needed only if the keys are requested.
         access.CheckUser(caller);
         var time = await QueryAsync(LeaseRequests.TimeToLive(request.ID, caller), context.CancellationToken);
+
+        // The node may have learned of the users while it waited for a leader.
+        access.CheckUser(caller);
         var keys = time is not null && request.Keys
             ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
             : time;
@@ -73,6 +76,9 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     /// <summary>Renews a lease. As in etcd, the response has a TTL of zero if the lease does not exist.</summary>
     private async Task<LeaseKeepAliveResponse> KeepAliveAsync(long id, Caller caller, CancellationToken cancellationToken)
     {
+        // This question changes nothing, and waits for the leader, which tells whether there are users.
+        if (access.MayLackUsers) await QueryAsync(LeaseRequests.TimeToLive(id, caller), cancellationToken);
+
         // The leader renews a lease without checking permissions, so this node checks them first.
         access.CheckUser(caller);
         if (access.State.IsEnabled)

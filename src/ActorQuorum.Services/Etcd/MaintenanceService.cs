@@ -3,25 +3,31 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
+using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd.Wire;
+using ActorQuorum.Stores;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
 
 /// <summary>etcd's Maintenance service.</summary>
-internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : Maintenance.MaintenanceBase
+internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, TimeProvider time) : Maintenance.MaintenanceBase
 {
     private static readonly TimeSpan s_transferTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_catchUpTimeout = TimeSpan.FromSeconds(3);
 
     /// <summary>Lists, activates or deactivates alarms.</summary>
     public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
     {
         var command = Command.Encode(CommandKind.Alarm, request, Caller.Process);
-        var result = request.Action == AlarmRequest.Types.AlarmAction.Get
+        var isQuery = request.Action == AlarmRequest.Types.AlarmAction.Get;
+        if (!isQuery) await access.CheckWithCurrentUsersAsync(context);
+        var result = isQuery
             ? await node.QueryAsync(command, Consistency.Linearizable, context.CancellationToken)
             : await node.ProposeAsync(command, context.CancellationToken);
+        if (isQuery) access.Check(request, context);
         var response = AlarmResponse.Parser.ParseFrom(result.OrThrow().Payload.Span);
         response.Header = node.HeaderAt(result.Revision);
         return response;
@@ -89,7 +95,13 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
             throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node cannot export snapshots").ToException();
         }
 
-        var export = await source.ExportAsync(context.CancellationToken);
+        // A member that cannot catch up still gives what it has, because that may be all that is left. An empty one has nothing to give.
+        if (node.Status.AppliedIndex == 0) await access.CheckWithCurrentUsersAsync(context);
+        else await ReadProbe.IsUpToDateAsync(node, s_catchUpTimeout, time, context.CancellationToken);
+        using var export = await source.ExportAsync(context.CancellationToken);
+
+        // The snapshot can be newer than the users who admitted the call.
+        access.Check(request, context);
         try
         {
             await SnapshotStream.SendAsync(export, node.Header(), responseStream, time, context.CancellationToken);

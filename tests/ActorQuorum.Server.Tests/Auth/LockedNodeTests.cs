@@ -1,4 +1,5 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.Server.Calls;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Auth;
@@ -6,6 +7,8 @@ namespace ActorQuorum.Server.Tests.Auth;
 /// <summary>After a restart, a node may not yet have reapplied the command that enabled authentication.</summary>
 public sealed class LockedNodeTests
 {
+    private const string Alarm = "/etcdserverpb.Maintenance/Alarm";
+
     private static readonly ByteString s_key = ByteString.CopyFromUtf8("k");
     private static readonly RangeRequest s_range = new() { Key = s_key, Serializable = true };
 
@@ -17,6 +20,19 @@ public sealed class LockedNodeTests
         { "/etcdserverpb.Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = 7 } },
     };
 
+    public static TheoryData<string, IMessage> WaitingCalls => new()
+    {
+        { ServerRig.Put, new PutRequest { Key = s_key } },
+        { ServerRig.Range, new RangeRequest { Key = s_key } },
+        { ServerRig.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = 7 } },
+        { "/etcdserverpb.Lease/LeaseTimeToLive", new LeaseTimeToLiveRequest { ID = 7 } },
+        { "/etcdserverpb.Cluster/MemberRemove", new MemberRemoveRequest { ID = 0xB2 } },
+        { "/etcdserverpb.Auth/UserList", new AuthUserListRequest() },
+        { "/etcdserverpb.Maintenance/Snapshot", new SnapshotRequest() },
+        { Alarm, new AlarmRequest() },
+        { Alarm, new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace, MemberID = 0xA1 } },
+    };
+
     [Theory]
     [MemberData(nameof(Calls))]
     public async Task An_anonymous_client_cannot_read_while_the_node_replays_its_log(string path, IMessage request)
@@ -25,6 +41,29 @@ public sealed class LockedNodeTests
         rig.Node.IsLocked = true;
         var reply = await rig.Client.CallAsync(path, request);
         (reply.Code, rig.Node.Requests).ShouldBe((14, 0));
+    }
+
+    [Theory]
+    [MemberData(nameof(WaitingCalls))]
+    public async Task A_call_that_waits_for_the_first_leader_is_checked_against_its_users(string path, IMessage request)
+    {
+        var node = new FakeNode { Leader = default };
+        await node.EnableAuthAsync();
+        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+        using var client = new WireClient(server.Address);
+        node.HasMissedUsers = true;
+        node.BlocksRequests = true;
+        node.MissesLeases = path.Contains("Lease", StringComparison.Ordinal);
+        var call = client.CallAsync(path, request);
+        await Eventually.ShouldBeAsync(() => node.Waiting > 0, "the call waits");
+
+        node.HasMissedUsers = false;
+        node.Release();
+
+        (await call.InTime()).Code.ShouldBe(14);
+        node.MissesLeases = false;
+        (await node.ReadAlarmsAsync(default)).ShouldBeEmpty();
+        node.Snapshots.OpenExports.ShouldBeEmpty();
     }
 
     [Fact]

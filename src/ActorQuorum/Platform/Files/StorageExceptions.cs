@@ -7,7 +7,7 @@ internal sealed class StorageDamagedException : Storage.StorageDamagedException
 {
     public StorageDamagedException(string file, long offset, string problem)
         : base($"The log is damaged: {file} at offset {offset}: {problem}. A crash cannot cause this damage, and acknowledged entries "
-            + "may be lost. Restore the data directory from a copy, or move it away and let this node join again with an empty one. "
+            + "may be lost. Move the data directory away and let this node join again with an empty one, or else restore a backup. "
             + "Do not repair the file by hand.")
     {
         File = file;

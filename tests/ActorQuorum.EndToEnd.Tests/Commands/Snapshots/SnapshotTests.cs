@@ -54,6 +54,39 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    public async Task A_member_that_is_cut_off_gives_a_backup_only_as_the_last_choice_and_with_a_warning()
+    {
+        await using var cluster = new RealCluster(3, Settings);
+        await cluster.StartAsync();
+        var old = cluster.Nodes[2];
+        await PutManyAsync(cluster, 20);
+        foreach (var node in cluster.Nodes) await node.WaitForVoteAsync();
+        await old.WaitForValueAsync("key19", "value19");
+        await SaveAsync("first", old.ClientAddress);
+        await old.KillAsync();
+        await cluster.Nodes[0].WriteAsync("late", "1");
+        var unused = cluster.CreateNewcomer();
+        await File.AppendAllTextAsync(old.ConfigFile, $"""
+
+            actorquorum.peers.listen = "{unused.PeerAddress}"
+            actorquorum.peers.dial = ["n1={unused.ClientAddress}", "n2={unused.ClientAddress}"]
+            actorquorum.limits.request-timeout = 1s
+            """);
+        old.Start();
+        await old.WaitForStartupAsync();
+
+        var current = await SaveAsync("current", $"{old.ClientAddress},{cluster.Nodes[0].ClientAddress}");
+        var last = await SaveAsync("last", $"{old.ClientAddress},{old.ClientAddress.Replace("127.0.0.1", "localhost")}");
+
+        current.Output.ShouldContain("keys      21");
+        current.Errors.ShouldBeEmpty();
+        last.Errors.ShouldContain("may lack acknowledged writes");
+
+        Task<CliProcess> SaveAsync(string name, string endpoints) =>
+            CliProcess.SucceedAsync("snapshot", "save", Path.Combine(cluster.Folder, name), "--endpoints", endpoints, "--timeout", "60s");
+    }
+
+    [Fact]
     public async Task Restore_has_no_confirmation_option() =>
         (await CliProcess.RunAsync("snapshot", "restore", "--help")).Output.ShouldNotContain("--yes");
 

@@ -1,0 +1,84 @@
+using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
+using Grpc.Core;
+
+namespace ActorQuorum.Cli.Offline;
+
+/// <summary>
+/// Chooses the node for a backup. Those that have all acknowledged writes come first. Any other is used with a warning, because it may be
+/// all that is left of a cluster.
+/// </summary>
+internal sealed class BackupSources(Session session, TimeSpan timeout, CancellationToken cancellationToken)
+{
+    private readonly Dictionary<Endpoint, CallFailedException> _failedDownloads = [];
+    private bool _hasPassedOver;
+
+    /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
+    public Task<T> AskEachAsync<T>(Func<Endpoint, Task<T>> download) =>
+        AskEachAsync(download, acceptsOld: session.Endpoints.Count == 1);
+
+    private static CallFailedException TryAnother(Endpoint endpoint, string reason, Exception? cause = null) =>
+        new(CallFailure.AnswerLost, reason, cause) { Address = endpoint.Address, IsLasting = true };
+
+    private async Task<T> AskEachAsync<T>(Func<Endpoint, Task<T>> download, bool acceptsOld)
+    {
+        try
+        {
+            var rules = CallRules.Read(timeout) with { SkipsProbes = true };
+            return await session.Runner.StreamAsync(
+                attempt => AskAsync(attempt.Endpoint, download, acceptsOld), rules, TimeProvider.System, cancellationToken);
+        }
+        catch (CallFailedException) when (_hasPassedOver && !acceptsOld)
+        {
+            return await AskEachAsync(download, acceptsOld: true);
+        }
+        catch (CallFailedException failure)
+        {
+            throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {failure.Message}.");
+        }
+    }
+
+    private async Task<T> AskAsync<T>(Endpoint endpoint, Func<Endpoint, Task<T>> download, bool acceptsOld)
+    {
+        // No node is asked twice, because a download can be large.
+        if (acceptsOld && _hasPassedOver && _failedDownloads.TryGetValue(endpoint, out var earlier)) throw earlier;
+        var isCurrent = await IsCurrentAsync(endpoint);
+        if (!isCurrent && !acceptsOld)
+        {
+            _hasPassedOver = true;
+            throw TryAnother(endpoint, "its data may be old");
+        }
+
+        try
+        {
+            var result = await download(endpoint);
+            if (isCurrent) return result;
+            ErrorLine.Write(
+                $"this backup may lack acknowledged writes, because {endpoint.Address} did not show that it is up to date. "
+                + "Save another one from a healthy member. If there is none, keep the data directories for `aq recover`.");
+            return result;
+        }
+        catch (CallFailedException e) when (e.Failure is not (CallFailure.NotSent or CallFailure.NotTaken))
+        {
+            _failedDownloads[endpoint] = TryAnother(endpoint, e.Message, e);
+            throw _failedDownloads[endpoint];
+        }
+    }
+
+    /// <summary>The list of alarms is a linearizable read that needs no key, and works at an administrative address.</summary>
+    private async Task<bool> IsCurrentAsync(Endpoint endpoint)
+    {
+        try
+        {
+            await endpoint.CallAsync(
+                (node, options) => node.Maintenance.AlarmAsync(new(), options), timeout / session.Endpoints.Count, cancellationToken);
+            return true;
+        }
+        catch (CallFailedException e) when (e.Failure != CallFailure.NotSent || e.Status?.StatusCode == StatusCode.DeadlineExceeded)
+        {
+            return false;
+        }
+    }
+}
