@@ -95,13 +95,15 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
             throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node cannot export snapshots").ToException();
         }
 
+        var users = access.State;
+
         // A member that cannot catch up still gives what it has, because that may be all that is left. An empty one has nothing to give.
         if (node.Status.AppliedIndex == 0) await access.CheckWithCurrentUsersAsync(context);
         else await ReadProbe.IsUpToDateAsync(node, s_catchUpTimeout, time, context.CancellationToken);
         using var export = await source.ExportAsync(context.CancellationToken);
 
-        // The snapshot can be newer than the users who admitted the call.
-        access.Check(request, context);
+        // The snapshot can be newer than the users who admitted the call. But a long export may outlast its token.
+        if (access.State != users) access.Check(request, context);
         try
         {
             await SnapshotStream.SendAsync(export, node.Header(), responseStream, time, context.CancellationToken);
