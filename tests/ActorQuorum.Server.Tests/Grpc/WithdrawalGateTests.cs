@@ -1,6 +1,7 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Replicas;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
+using ActorQuorum.Server.Tests.Auth;
 using ActorQuorum.StateMachine;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -64,13 +65,11 @@ public sealed class WithdrawalGateTests
     {
         const string Auth = "/etcdserverpb.Auth/";
         await using var rig = await ServerRig.OpenAsync();
-        await rig.Client.CallAsync(Auth + "UserAdd", new AuthUserAddRequest { Name = "root", Password = "right" });
-        await rig.Client.CallAsync(Auth + "UserGrantRole", new AuthUserGrantRoleRequest { User = "root", Role = "root" });
-        await rig.Client.CallAsync(Auth + "AuthEnable", new AuthEnableRequest());
+        await rig.Node.EnableAuthAsync();
         Withdraw(rig);
         rig.Node.BlocksRequests = true;
 
-        (await LogInAsync("right")).Code.ShouldBe(0);
+        (await LogInAsync(TestUsers.Root.Password)).Code.ShouldBe(0);
         (await LogInAsync("newer")).Code.ShouldBe(14);
 
         Task<WireReply> LogInAsync(string password) =>

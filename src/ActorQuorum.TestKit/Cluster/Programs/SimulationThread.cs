@@ -13,7 +13,7 @@ internal sealed class SimulationThread(Simulation simulation)
     private static readonly AsyncLocal<SimulationThread?> s_owner = new(static change =>
     {
         if (change.CurrentValue is not { } owner) PoolGuest.OnContextLeft();
-        else if (!owner.IsCurrent && !s_harmless.Contains(Thread.CurrentThread.Name)) owner.CheckCurrent();
+        else if (!owner.IsCurrent && !IsHarmless()) owner.CheckCurrent();
     });
 
     /// <summary>A thread that has inherited the program's context must not keep the run in memory.</summary>
@@ -40,6 +40,11 @@ internal sealed class SimulationThread(Simulation simulation)
         _foreignStack ??= $"'{Thread.CurrentThread.Name ?? "a new Thread"}'\n{Environment.StackTrace}";
         return false;
     }
+
+    /// <summary>On Windows, the file watcher is a callback of the pool. A program's own I/O is noticed when it continues.</summary>
+    private static bool IsHarmless() =>
+        s_harmless.Contains(Thread.CurrentThread.Name)
+        || (OperatingSystem.IsWindows() && Environment.StackTrace.Contains("IOCompletionPoller", StringComparison.Ordinal));
 
     private ExecutionContext CreateContext()
     {
