@@ -2,6 +2,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
+using ActorQuorum.Etcd;
 using Grpc.Core;
 
 namespace ActorQuorum.Cli.Offline;
@@ -36,7 +37,7 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
         }
         catch (CallFailedException failure)
         {
-            throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {failure.Message}.");
+            throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {failure.Message.TrimEnd('.')}.");
         }
     }
 
@@ -75,6 +76,11 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
             await endpoint.CallAsync(
                 (node, options) => node.Maintenance.AlarmAsync(new(), options), timeout / session.Endpoints.Count, cancellationToken);
             return true;
+        }
+        catch (CallFailedException e) when (endpoint.Login is not null && EtcdErrors.NeedsLogin(e.Message))
+        {
+            // The session then logs in again.
+            throw;
         }
         catch (CallFailedException e) when (e.Failure != CallFailure.NotSent || e.Status?.StatusCode == StatusCode.DeadlineExceeded)
         {

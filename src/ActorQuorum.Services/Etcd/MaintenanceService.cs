@@ -97,8 +97,8 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
 
         var users = access.State;
 
-        // A member that cannot catch up still gives what it has, because that may be all that is left. An empty one has nothing to give.
-        if (node.Status.AppliedIndex == 0) await access.CheckWithCurrentUsersAsync(context);
+        // A member that was cut off after its start still gives what it has, because that may be all that is left.
+        if (source.View is { IsCatchingUp: true }) await WaitForStartAsync(context.CancellationToken);
         else await ReadProbe.IsUpToDateAsync(node, s_catchUpTimeout, time, context.CancellationToken);
         using var export = await source.ExportAsync(context.CancellationToken);
 
@@ -164,5 +164,21 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
         }
 
         return response;
+    }
+
+    /// <summary>A node replays its log only under a leader. Until then, a backup would even lack writes that are on its own disk.</summary>
+    private async Task WaitForStartAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await node.QueryAsync(ReadProbe.Barrier, Consistency.Linearizable, cancellationToken);
+        }
+        catch (QuorumException error) when (error.Error != QuorumError.Stopped)
+        {
+            throw new Status(
+                StatusCode.Unavailable,
+                "actorquorum: this member has not caught up since its start, so a backup would lack writes. "
+                + "Wait, or use another member. If the majority is lost for good, run `aq recover` first").ToException();
+        }
     }
 }

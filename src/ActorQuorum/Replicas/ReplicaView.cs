@@ -90,6 +90,9 @@ internal sealed class ReplicaView(
 
     public RecentWrites RecentWrites { get; } = new();
 
+    /// <summary>Whether the state is still the snapshot, or a later point of the past. A node that is blocked does not count.</summary>
+    public bool IsCatchingUp { get; set; }
+
     /// <summary>The progress of the start, if it is the reason why the node serves no requests. A missing leader comes first.</summary>
     public string? Starting => Core.Leader.IsNone ? null : Problems.Find(ProblemKind.Starting)?.Description;
 

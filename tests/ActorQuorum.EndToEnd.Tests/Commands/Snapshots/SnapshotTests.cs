@@ -54,7 +54,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public async Task A_member_that_is_cut_off_gives_a_backup_only_as_the_last_choice_and_with_a_warning()
+    public async Task A_member_without_a_leader_gives_a_backup_with_a_warning_and_none_after_a_restart()
     {
         await using var cluster = new RealCluster(3, Settings);
         await cluster.StartAsync();
@@ -76,10 +76,13 @@ public sealed class SnapshotTests
         await old.WaitForStartupAsync();
 
         var current = await SaveAsync("current", $"{old.ClientAddress},{cluster.Nodes[0].ClientAddress}");
-        var last = await SaveAsync("last", $"{old.ClientAddress},{old.ClientAddress.Replace("127.0.0.1", "localhost")}");
-
+        var refused = await CliProcess.RunAsync("snapshot", "save", "-", "--endpoints", old.ClientAddress, "--timeout", "60s");
+        await cluster.Nodes[1].KillAsync();
+        var last = await SaveAsync("last", $"{old.ClientAddress},{cluster.Nodes[0].ClientAddress}");
         current.Output.ShouldContain("keys      21");
         current.Errors.ShouldBeEmpty();
+        refused.Errors.ShouldContain("has not caught up since its start");
+        last.Output.ShouldContain("keys      21");
         last.Errors.ShouldContain("may lack acknowledged writes");
 
         Task<CliProcess> SaveAsync(string name, string endpoints) =>
