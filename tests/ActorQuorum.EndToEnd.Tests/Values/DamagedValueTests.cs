@@ -32,7 +32,7 @@ public sealed class DamagedValueTests
         var get = await CliProcess.RunAsync("get", NumberedValues.Prefix, "--prefix", "--serializable", "--endpoints", n3.ClientAddress);
         get.Errors.ShouldContain("values on this member's disk are damaged", customMessage: get.ToString());
         var save = await SaveAsync(cluster, n3, "damaged");
-        save.Errors.ShouldContain("a value on this member's disk is damaged", customMessage: save.ToString());
+        save.Errors.ShouldContain("has not caught up since its start", customMessage: save.ToString());
 
         await cluster.StartAsync();
         await values.VerifyAsync(n3);
