@@ -90,7 +90,7 @@ internal sealed class ReplicaView(
 
     public RecentWrites RecentWrites { get; } = new();
 
-    /// <summary>Whether the state is still the snapshot, or a later point of the past. A node that is blocked does not count.</summary>
+    /// <summary>Whether the node has not caught up since its start. Its state can then lack writes that are in its own log.</summary>
     public bool IsCatchingUp { get; set; }
 
     /// <summary>The progress of the start, if it is the reason why the node serves no requests. A missing leader comes first.</summary>

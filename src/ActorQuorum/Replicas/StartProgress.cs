@@ -62,7 +62,7 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
         var isBlocked = now - _unblockedAt > _patience;
         var isReplaying = applied < replayEnd;
         HasStarted = hasLeader && !isReplaying && applied >= LeaderIndex;
-        view.IsCatchingUp = !HasStarted && !isBlocked;
+        view.IsCatchingUp = !HasStarted;
         IsWorthWaiting = isLongReplay && isReplaying && !isBlocked && now - _leaderSeenAt <= _patience && now - _advancedAt <= s_maxStall;
         var isSlow = (isLongReplay && isReplaying) || (now - _leaderMissedAt > s_quietTime && (isReplaying || applied < LeaderIndex));
         if (!isSlow || isBlocked)
