@@ -169,6 +169,25 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
         _rig.Files.Count(file => file.EndsWith(".snap", StringComparison.Ordinal)).ShouldBe(1);
     }
 
+    [SkippableFact]
+    public async Task A_command_that_moves_its_file_and_then_fails_gets_a_new_backup()
+    {
+        Skip.If(OperatingSystem.IsWindows(), "The command is a shell script.");
+        var command = Path.Combine(_rig.Root.FullName, "upload");
+        await File.WriteAllTextAsync(command, """
+            #!/bin/sh
+            [ -e "$0.staged" ] || { mv "$1" "$0.staged"; exit 1; }
+            cat "$1" | cat > "$0.uploaded"
+            """);
+        if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(command, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+
+        var backups = _rig.Start(command: command);
+        await _rig.TickUntilAsync(() => backups.FailureCount > 0 && _rig.Problem is not null);
+        await _rig.TickUntilAsync(() => _rig.Problem is null);
+
+        Should.NotThrow(() => BackupWriter.Verify($"{command}.uploaded", () => { }));
+    }
+
     [Fact]
     public async Task A_directory_inside_the_data_is_refused()
     {

@@ -104,7 +104,7 @@ internal sealed class AutomaticBackups
             await LookAtFolderAsync().ConfigureAwait(false);
             var isDue = !(Now - _last?.BegunAt < Period);
             if (Now < retryAt || (!isDue && _undelivered is null) || getReplica().View.Core.Leader.IsNone) continue;
-            var isDone = await TryAsync(() => isDue ? TakeAsync(export, getReplica) : DeliverAsync(getReplica())).ConfigureAwait(false);
+            var isDone = await TryAsync(() => isDue ? TakeAsync(export, getReplica) : RetryAsync(export, getReplica)).ConfigureAwait(false);
             retryAt = isDone ? Now : Now + Min(retryPause, Period);
             retryPause = isDone ? s_firstRetry : Min(2 * retryPause, s_maxRetry);
             Report(getReplica().View.Problems);
@@ -197,6 +197,14 @@ internal sealed class AutomaticBackups
         _last = taken;
         _undelivered = backup;
         await DeliverAsync(getReplica()).ConfigureAwait(false);
+    }
+
+    /// <summary>A command that has moved its file before it failed needs a new backup.</summary>
+    private async Task RetryAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
+    {
+        var path = _undelivered!.Path;
+        if (await UseFolderAsync(() => File.Exists(path)).ConfigureAwait(false)) await DeliverAsync(getReplica()).ConfigureAwait(false);
+        else await TakeAsync(export, getReplica).ConfigureAwait(false);
     }
 
     private StoredBackup Write(HeldSnapshot snapshot, Replica replica, CancellationToken cancellationToken)
