@@ -65,6 +65,24 @@ public sealed class CertificateProblemTests : IDisposable
         _problems.All.ShouldBeEmpty();
     }
 
+    [Theory]
+    [InlineData("revoked-members", "127.0.0.1")]
+    [InlineData("revoked-clients", null)]
+    public void The_lists_that_version_0_12_has_saved_stay_in_force(string file, string? peerHost)
+    {
+        using var revoked = _authority.IssueForNode("n2", ["127.0.0.1"], s_start, s_start.AddDays(50));
+        var list = new CertificateRevocationListBuilder();
+        var empty = list.Build(_namesake.Certificate, 1, s_start.AddDays(9), HashAlgorithmName.SHA256);
+        list.AddEntry(revoked);
+        var revoking = list.Build(_authority.Certificate, 2, s_start.AddDays(9), HashAlgorithmName.SHA256);
+        File.WriteAllBytes(GetFile(file).Path, [.. empty, .. revoking]);
+        _peerHost = peerHost;
+
+        Open();
+
+        _port.Loaded.JudgeMember(revoked, null).Refusal.ShouldNotBeNull().ShouldContain("revoked");
+    }
+
     [Fact]
     public async Task A_list_of_another_authority_is_a_problem_and_readmits_nobody()
     {
