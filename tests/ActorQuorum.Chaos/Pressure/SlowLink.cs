@@ -10,6 +10,7 @@ internal sealed class SlowLink : IDisposable
     private const int SlowReadBytes = 4 << 10;
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly TaskCompletionSource _disposed = new();
     private volatile int _bytesPerSecond;
 
     public SlowLink(int targetPort)
@@ -29,7 +30,12 @@ internal sealed class SlowLink : IDisposable
         set => _bytesPerSecond = value;
     }
 
-    public void Dispose() => _listener.Dispose();
+    /// <summary>Also closes the open connections.</summary>
+    public void Dispose()
+    {
+        _listener.Dispose();
+        _disposed.TrySetResult();
+    }
 
     private async Task AcceptAsync(int targetPort)
     {
@@ -51,7 +57,7 @@ internal sealed class SlowLink : IDisposable
         {
             near.NoDelay = true;
             await far.ConnectAsync(IPAddress.Loopback, targetPort);
-            await Task.WhenAny(CarryAsync(near, far), CarryAsync(far, near));
+            await Task.WhenAny(CarryAsync(near, far), CarryAsync(far, near), _disposed.Task);
         }
         catch (SocketException)
         {

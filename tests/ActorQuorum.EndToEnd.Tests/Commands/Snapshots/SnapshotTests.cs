@@ -54,42 +54,6 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public async Task A_member_without_a_leader_gives_a_backup_with_a_warning_and_none_after_a_restart()
-    {
-        await using var cluster = new RealCluster(3, Settings);
-        await cluster.StartAsync();
-        var old = cluster.Nodes[2];
-        await PutManyAsync(cluster, 20);
-        foreach (var node in cluster.Nodes) await node.WaitForVoteAsync();
-        await old.WaitForValueAsync("key19", "value19");
-        await SaveAsync("first", old.ClientAddress);
-        await old.KillAsync();
-        await cluster.Nodes[0].WriteAsync("late", "1");
-        var unused = cluster.CreateNewcomer();
-        await File.AppendAllTextAsync(old.ConfigFile, $"""
-
-            actorquorum.peers.listen = "{unused.PeerAddress}"
-            actorquorum.peers.dial = ["n1={unused.ClientAddress}", "n2={unused.ClientAddress}"]
-            actorquorum.limits.request-timeout = 1s
-            """);
-        old.Start();
-        await old.WaitForStartupAsync();
-
-        var current = await SaveAsync("current", $"{old.ClientAddress},{cluster.Nodes[0].ClientAddress}");
-        var refused = await CliProcess.RunAsync("snapshot", "save", "-", "--endpoints", old.ClientAddress, "--timeout", "60s");
-        await cluster.Nodes[1].KillAsync();
-        var last = await SaveAsync("last", $"{old.ClientAddress},{cluster.Nodes[0].ClientAddress}");
-        current.Output.ShouldContain("keys      21");
-        current.Errors.ShouldBeEmpty();
-        refused.Errors.ShouldContain("has not caught up since its start");
-        last.Output.ShouldContain("keys      21");
-        last.Errors.ShouldContain("may lack acknowledged writes");
-
-        Task<CliProcess> SaveAsync(string name, string endpoints) =>
-            CliProcess.SucceedAsync("snapshot", "save", Path.Combine(cluster.Folder, name), "--endpoints", endpoints, "--timeout", "60s");
-    }
-
-    [Fact]
     public async Task Restore_has_no_confirmation_option() =>
         (await CliProcess.RunAsync("snapshot", "restore", "--help")).Output.ShouldNotContain("--yes");
 

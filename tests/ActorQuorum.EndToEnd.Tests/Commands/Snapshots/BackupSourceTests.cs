@@ -1,0 +1,56 @@
+using System.Net;
+using ActorQuorum.Chaos.Pressure;
+using ActorQuorum.EndToEnd.Tests.Harness;
+
+namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
+
+public sealed class BackupSourceTests
+{
+    [Fact]
+    public async Task A_member_that_is_cut_off_gives_a_backup_only_as_the_last_choice_and_none_after_a_restart()
+    {
+        await using var cluster = new RealCluster(3);
+        var current = cluster.Nodes[0];
+        var old = cluster.Nodes[2];
+
+        // Proxies carry all connections of the member that will be cut off.
+        SlowLink[] links = [.. cluster.Nodes.Select(node => new SlowLink(IPEndPoint.Parse(node.PeerAddress).Port))];
+        foreach (var node in cluster.Nodes.Take(2))
+            await File.AppendAllTextAsync(node.ConfigFile, $"actorquorum.peers.dial = [\"n3={links[2].Address}\"]");
+        await File.AppendAllTextAsync(old.ConfigFile, $"""
+            actorquorum.peers.dial = ["n1={links[0].Address}", "n2={links[1].Address}"]
+            actorquorum.limits.request-timeout = 1s
+            """);
+        await cluster.StartAsync();
+        foreach (var node in cluster.Nodes) await node.WaitForVoteAsync();
+        await current.WriteAsync("early", "1");
+        await old.WaitForValueAsync("early", "1");
+        await old.Process!.WaitForOutputAsync("has started, and serves reads");
+        foreach (var link in links) link.Dispose();
+        await Eventually.HoldsAsync("it has no leader", async () => await old.StatusAsync() is { Leader: 0 });
+        await current.WriteAsync("late", "1");
+
+        var preferred = await SaveAsync("preferred", $"{old.ClientAddress},{current.ClientAddress}");
+        preferred.Output.ShouldContain("keys      2");
+        preferred.Errors.ShouldBeEmpty();
+
+        var last = await SaveAsync("last", $"{old.ClientAddress},{old.ClientAddress.Replace("127.0.0.1", "localhost")}");
+        last.Output.ShouldContain("keys      1");
+        last.Errors.ShouldContain("may lack acknowledged writes");
+
+        await old.KillAsync();
+        old.Start();
+        await old.WaitForStartupAsync();
+        var refused = await CliProcess.RunAsync("snapshot", "save", "-", "--endpoints", old.ClientAddress, "--timeout", "60s");
+        refused.Errors.ShouldContain("has not caught up since its start");
+
+        // The refusal does not keep aq from the only member that has anything to give.
+        await cluster.Nodes[1].KillAsync();
+        var rescued = await SaveAsync("rescued", $"{old.ClientAddress},{current.ClientAddress}");
+        rescued.Output.ShouldContain("keys      2");
+        rescued.Errors.ShouldContain("may lack acknowledged writes");
+
+        Task<CliProcess> SaveAsync(string name, string endpoints) =>
+            CliProcess.SucceedAsync("snapshot", "save", Path.Combine(cluster.Folder, name), "--endpoints", endpoints, "--timeout", "60s");
+    }
+}
