@@ -13,6 +13,7 @@ public sealed class ReleasedDependencyTests
     [InlineData("b5a50f0b")]
     [InlineData("4e250e24")]
     [InlineData("035d1b92")]
+    [InlineData("4b4404f9")]
     public async Task Each_package_brings_the_packages_and_frameworks_that_it_brought(string commit)
     {
         Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
@@ -31,6 +32,28 @@ public sealed class ReleasedDependencyTests
         ListBrought(released, "ActorQuorum.Server").ShouldContain("Google.Protobuf", "indirect dependencies must be found");
         libraries.ShouldBeSubsetOf(current.Keys);
         lost.ShouldBeEmpty("Restore the reference. A lighter package needs a new name.");
+    }
+
+    [SkippableFact]
+    public async Task No_dependency_is_older_than_in_the_last_release()
+    {
+        Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
+        Skip.If((await RunGitAsync("rev-parse", "--is-shallow-repository")).Trim() == "true", "A shallow clone lacks the releases.");
+        const string Versions = "Directory.Packages.props";
+        var released = ReadLowestVersions(XDocument.Parse(await RunGitAsync("show", $"4b4404f9:{Versions}")));
+        var current = ReadLowestVersions(XDocument.Load(Path.Combine(Repository.Root, Versions)));
+
+        released["Akka"].ShouldBe(new(1, 5, 75));
+        current.Keys.Where(name => current[name] < released.GetValueOrDefault(name))
+            .ShouldBeEmpty("NuGet takes the lowest version, so an update would remove API and fixes from a program.");
+    }
+
+    private static Dictionary<string, Version> ReadLowestVersions(XDocument file)
+    {
+        var akka = file.Descendants("AkkaVersion").First().Value;
+        return file.Descendants("PackageVersion").ToDictionary(
+            item => item.Attribute("Include")!.Value,
+            item => Version.Parse(item.Attribute("Version")!.Value.Replace("$(AkkaVersion)", akka).TrimStart('[').Split(',')[0]));
     }
 
     private static string GetName(string projectFile) => Path.GetFileNameWithoutExtension(projectFile.Replace('\\', '/'));
