@@ -169,23 +169,31 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
         _rig.Files.Count(file => file.EndsWith(".snap", StringComparison.Ordinal)).ShouldBe(1);
     }
 
-    [SkippableFact]
-    public async Task A_command_that_moves_its_file_and_then_fails_gets_a_new_backup()
+    [SkippableTheory]
+    [InlineData("mv \"$1\" \"$1.staged\"")]
+    [InlineData("echo encrypted > \"$1\"")]
+    [InlineData("true")]
+    public async Task An_outage_piles_up_no_backups_and_ends_with_a_whole_upload_whatever_the_command_did_to_its_file(string change)
     {
         Skip.If(OperatingSystem.IsWindows(), "The command is a shell script.");
         var command = Path.Combine(_rig.Root.FullName, "upload");
-        await File.WriteAllTextAsync(command, """
+        await File.WriteAllTextAsync(command, $"""
             #!/bin/sh
-            [ -e "$0.staged" ] || { mv "$1" "$0.staged"; exit 1; }
-            cat "$1" | cat > "$0.uploaded"
+            echo "$1" >> "$0.calls"
+            [ -e "$0.online" ] && cat "$1" | cat > "$0.uploaded" && exit 0
+            {change}
+            exit 1
             """);
         if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(command, UnixFileMode.UserRead | UnixFileMode.UserExecute);
 
         var backups = _rig.Start(command: command);
-        await _rig.TickUntilAsync(() => backups.FailureCount > 0 && _rig.Problem is not null);
+        await _rig.TickUntilAsync(() => backups.FailureCount >= 3);
+        File.ReadLines($"{command}.calls").Distinct().ShouldHaveSingleItem();
+        await File.WriteAllTextAsync($"{command}.online", "");
         await _rig.TickUntilAsync(() => _rig.Problem is null);
 
-        Should.NotThrow(() => BackupWriter.Verify($"{command}.uploaded", () => { }));
+        Should.NotThrow(() => BackupWriter.Verify($"{command}.uploaded"));
+        File.ReadLines($"{command}.calls").Distinct().Count().ShouldBe(change == "true" ? 1 : 2);
     }
 
     [Fact]

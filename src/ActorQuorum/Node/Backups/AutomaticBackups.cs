@@ -199,12 +199,16 @@ internal sealed class AutomaticBackups
         await DeliverAsync(getReplica()).ConfigureAwait(false);
     }
 
-    /// <summary>A command that has moved its file before it failed needs a new backup.</summary>
+    /// <summary>
+    /// The command may have moved or changed its file before it failed. Its success then proves nothing, so a new backup follows.
+    /// A new backup for each failure would fill the command's archive during an outage.
+    /// </summary>
     private async Task RetryAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
     {
         var path = _undelivered!.Path;
-        if (await UseFolderAsync(() => File.Exists(path)).ConfigureAwait(false)) await DeliverAsync(getReplica()).ConfigureAwait(false);
-        else await TakeAsync(export, getReplica).ConfigureAwait(false);
+        var isIntact = await UseFolderAsync(() => BackupWriter.IsIntact(path, _thread.OnProgress)).ConfigureAwait(false);
+        await DeliverAsync(getReplica()).ConfigureAwait(false);
+        if (!isIntact) await TakeAsync(export, getReplica).ConfigureAwait(false);
     }
 
     private StoredBackup Write(HeldSnapshot snapshot, Replica replica, CancellationToken cancellationToken)

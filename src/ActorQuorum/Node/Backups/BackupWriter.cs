@@ -82,6 +82,19 @@ internal sealed class BackupWriter(
         return revision;
     }
 
+    public static bool IsIntact(string path, Action onProgress)
+    {
+        try
+        {
+            Verify(path, onProgress);
+            return true;
+        }
+        catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
     private bool SharesDisk() => Math.Abs(getFreeBytes(folder.Directory) - getFreeBytes(options.DataDirectory)) < SameDiskBytes;
 
     /// <summary>On the data's disk, the node keeps all room that its upkeep and its log need, and the store can still double.</summary>
