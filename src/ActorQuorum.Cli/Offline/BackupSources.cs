@@ -27,7 +27,7 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
     {
         try
         {
-            var rules = CallRules.Read(timeout) with { SkipsProbes = true };
+            var rules = CallRules.Read(timeout) with { SkipsProbes = true, AdmitsItself = true };
             return await session.Runner.StreamAsync(
                 attempt => AskAsync(attempt.Endpoint, download, acceptsOld), rules, TimeProvider.System, cancellationToken);
         }
@@ -45,6 +45,7 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
     {
         // No node is asked twice, because a download can be large.
         if (acceptsOld && _hasPassedOver && _failedDownloads.TryGetValue(endpoint, out var earlier)) throw earlier;
+        await AdmitAsync(endpoint);
         var isCurrent = await IsCurrentAsync(endpoint);
         if (!isCurrent && !acceptsOld)
         {
@@ -65,6 +66,20 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
         {
             _failedDownloads[endpoint] = TryAnother(endpoint, e.Message, e);
             throw _failedDownloads[endpoint];
+        }
+    }
+
+    /// <summary>Each endpoint gets the whole timeout, so that one that hangs does not use up the time of the others.</summary>
+    private async Task AdmitAsync(Endpoint endpoint)
+    {
+        try
+        {
+            await session.AdmitAsync(endpoint, CallRules.Read(timeout), cancellationToken);
+        }
+        catch (CallFailedException)
+        {
+            session.Demote(endpoint);
+            throw;
         }
     }
 

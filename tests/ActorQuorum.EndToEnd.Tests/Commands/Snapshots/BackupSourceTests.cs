@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using ActorQuorum.Chaos.Pressure;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
@@ -52,5 +53,26 @@ public sealed class BackupSourceTests
 
         Task<CliProcess> SaveAsync(string name, string endpoints) =>
             CliProcess.SucceedAsync("snapshot", "save", Path.Combine(cluster.Folder, name), "--endpoints", endpoints, "--timeout", "60s");
+    }
+
+    [Fact]
+    [Trait("Length", "medium")]
+    public async Task Without_a_quorum_a_first_endpoint_that_hangs_does_not_prevent_a_backup()
+    {
+        await using var cluster = new RealCluster(2);
+        var survivor = cluster.Nodes[0];
+        await cluster.StartAsync();
+        await survivor.WriteAsync("key", "1");
+        await survivor.Process!.WaitForOutputAsync("has started, and serves reads");
+        await cluster.Nodes[1].KillAsync();
+        await Eventually.HoldsAsync("it has no leader", async () => await survivor.StatusAsync() is { Leader: 0 });
+        using var hung = new TcpListener(IPAddress.Loopback, 0);
+        hung.Start();
+
+        var save = await CliProcess.SucceedAsync(
+            "snapshot", "save", Path.Combine(cluster.Folder, "last"), "--endpoints", $"{hung.LocalEndpoint},{survivor.ClientAddress}");
+
+        save.Output.ShouldContain("keys      1");
+        save.Errors.ShouldContain("may lack acknowledged writes");
     }
 }
