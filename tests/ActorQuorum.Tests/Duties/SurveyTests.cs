@@ -35,6 +35,19 @@ public sealed class SurveyTests
     }
 
     [Fact]
+    public void Only_a_survey_that_the_leader_has_answered_knows_the_commit_index()
+    {
+        _node.Tell(new SurveyMembers(_answers.Add));
+        _node.Advance(TimeSpan.FromSeconds(1));
+        _node.Peers.Take();
+        _node.Tell(new SurveyMembers(_answers.Add));
+        var request = (SummaryRequest)_node.Peers.Take().ShouldHaveSingleItem().Message;
+        _node.Tell(new FromPeer(NodeRig.Other, new SummaryReply(request.Number, Summary with { CommitIndex = 70 })));
+
+        _answers.Select(survey => survey.FindCommitIndex(leader: NodeRig.Other)).ShouldBe([null, 70]);
+    }
+
+    [Fact]
     public void A_survey_waits_only_briefly_for_an_unresponsive_member()
     {
         _node.Tell(new SurveyMembers(_answers.Add));

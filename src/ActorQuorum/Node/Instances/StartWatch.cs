@@ -1,4 +1,6 @@
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node.Instances;
 
@@ -15,18 +17,27 @@ internal sealed class StartWatch
     public Task Replayed => _replayed.Task;
 
     /// <summary>A follower knows the commit index only as far as its own log reaches, so it asks the leader.</summary>
-    private static async Task<long> AskForCommitIndexAsync(RaftInstance instance)
+    /// <returns>Null if the leader has not answered.</returns>
+    private static async Task<long?> AskForCommitIndexAsync(RaftInstance instance)
     {
         var core = instance.Actors.View.Core;
         if (core.Role == Role.Leader) return core.CommitIndex;
         try
         {
             var survey = await instance.SurveyAsync(CancellationToken.None).ConfigureAwait(false);
-            return survey.Members.Max(member => member.Summary?.CommitIndex) ?? core.CommitIndex;
+            if (survey.FindCommitIndex(core.Leader) is { } index) return index;
+
+            // A survey does not wait for a slow link. A linearizable read does, and it ends when this node has caught up.
+            var barrier = new LocalCall(RequestKind.Query, ReadProbe.Barrier, CancellationToken.None)
+            {
+                Read = static (view, call) => new(view.Query(call.Payload)),
+            };
+            await instance.AskAsync(barrier).ConfigureAwait(false);
+            return instance.Actors.View.State.AppliedIndex;
         }
         catch (QuorumException)
         {
-            return core.CommitIndex;
+            return null;
         }
     }
 
@@ -34,6 +45,7 @@ internal sealed class StartWatch
     {
         var (view, startedAt) = (instance.Actors.View, time.GetTimestamp());
         var progress = new StartProgress(instance.Actors.Replica, instance.IsLongReplay);
+        Task<long?>? question = null;
         try
         {
             while (!view.IsStopping && !instance.HasEnded)
@@ -42,7 +54,13 @@ internal sealed class StartWatch
                 if (!progress.IsWorthWaiting) _replayed.TrySetResult();
                 if (progress.HasStarted) return;
                 await Task.Delay(s_period, time).ConfigureAwait(false);
-                if (!view.Core.Leader.IsNone) progress.LeaderIndex ??= await AskForCommitIndexAsync(instance).ConfigureAwait(false);
+                if (progress.LeaderIndex is not null || view.Core.Leader.IsNone) continue;
+
+                // The reports of the replay go on while the question is open.
+                question ??= AskForCommitIndexAsync(instance);
+                if (!question.IsCompleted) continue;
+                progress.LeaderIndex = await question.ConfigureAwait(false);
+                question = null;
             }
         }
         finally
