@@ -60,7 +60,7 @@ public sealed class AkkaContractTests(SharedNode shared)
             List<int> numbers = [];
             Command<int>(number => Persist(number, async stored =>
             {
-                await Task.Yield();
+                await Context.System.ActorSelection("/user").ResolveOne(Eventually.Deadline);
                 numbers.Add(stored);
                 Sender.Tell(stored);
             }));
