@@ -35,7 +35,8 @@ internal sealed class EmulatedProof : IDisposable
             await ReplaceFilesAsync($"n{member} is killed, and catches up", others, _cluster.Members);
         }
 
-        await _cluster.GetLauncher(1).RunAsync("snapshot", "save", "1.snap", "--endpoints", _cluster.GetAddress(1));
+        // An emulated aq can need more than its default timeout to compile its first call.
+        await _cluster.GetLauncher(1).RunAsync("snapshot", "save", "1.snap", "--endpoints", _cluster.GetAddress(1), "--timeout", "120s");
         _cluster.Kill(_cluster.Members);
         Directory.Delete(_cluster.GetDataDirectory(1), recursive: true);
         await _cluster.GetLauncher(1).RunAsync("snapshot", "restore", "1.snap", "-c", SmallCluster.Settings, "-n", "n1");
