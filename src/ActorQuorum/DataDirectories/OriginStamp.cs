@@ -50,8 +50,10 @@ internal sealed class OriginStamp
         try
         {
             _files.Delete(Path);
-            using var file = _files.Open(Path, create: true);
-            file.Append(Encoding.ASCII.GetBytes(GetExpectedText() ?? ""));
+            using (var file = _files.Open(Path, create: true)) file.Append(Encoding.ASCII.GetBytes(GetExpectedText() ?? ""));
+
+            // Only Linux says that a file system has no times of creation. Others can give the last write, so each start would see a copy.
+            if (!OperatingSystem.IsLinux() && HasOtherBirth()) _files.Delete(Path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
