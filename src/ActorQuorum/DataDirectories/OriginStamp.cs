@@ -52,7 +52,7 @@ internal sealed class OriginStamp
             _files.Delete(Path);
             using (var file = _files.Open(Path, create: true)) file.Append(Encoding.ASCII.GetBytes(GetExpectedText() ?? ""));
 
-            // Only Linux says that a file system has no times of creation. Others can give the last write, so each start would see a copy.
+            // Outside Linux, a file system can report the last write as the creation time. Each start would then look like a copy.
             if (!OperatingSystem.IsLinux() && HasOtherBirth()) _files.Delete(Path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -155,7 +155,7 @@ internal sealed record SurveyedMember(MemberInfo Member, bool IsConnected, PeerS
 /// <summary>The status of all members, sorted by name.</summary>
 internal sealed record ClusterSurvey(ImmutableArray<SurveyedMember> Members)
 {
-    /// <summary>Returns the highest commit index, or null if the leader has not answered. The others can be far behind it.</summary>
+    /// <summary>Returns the highest commit index, or null if the leader has not answered. A follower's index can be old.</summary>
     public long? FindCommitIndex(MemberId leader) => Members.Any(member => member.Member.Id == leader && member.Summary is not null)
         ? Members.Max(member => member.Summary?.CommitIndex)
         : null;

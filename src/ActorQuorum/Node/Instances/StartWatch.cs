@@ -27,7 +27,7 @@ internal sealed class StartWatch
             var survey = await instance.SurveyAsync(CancellationToken.None).ConfigureAwait(false);
             if (survey.FindCommitIndex(core.Leader) is { } index) return index;
 
-            // A survey does not wait for a slow link. A linearizable read does, and it ends when this node has caught up.
+            // The survey times out on a slow link. A linearizable read waits longer, and succeeds once this node has caught up.
             var barrier = new LocalCall(RequestKind.Query, ReadProbe.Barrier, CancellationToken.None)
             {
                 Read = static (view, call) => new(view.Query(call.Payload)),
@@ -56,7 +56,7 @@ internal sealed class StartWatch
                 await Task.Delay(s_period, time).ConfigureAwait(false);
                 if (progress.LeaderIndex is not null || view.Core.Leader.IsNone) continue;
 
-                // The reports of the replay go on while the question is open.
+                // Do not wait for the answer, because the progress reports must continue.
                 question ??= AskForCommitIndexAsync(instance);
                 if (!question.IsCompleted) continue;
                 progress.LeaderIndex = await question.ConfigureAwait(false);
