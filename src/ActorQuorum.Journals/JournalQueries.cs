@@ -251,7 +251,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         var end = issued.FindEndBefore(offset);
         var advice = end > 0
             ? "If the cluster was restored or recovered, the reader has seen events that are lost. "
-                + $"Rebuild its result without an offset, or continue from offset {end} to get the events since then."
+                + $"Rebuild the read model from the start, or continue from offset {end} to get the events since then."
             : "It belongs to another journal, or to events that a restore has lost. Start again without an offset.";
         throw new UnknownOffsetException($"The journal '{keys.Prefix}' has not issued the offset {offset}. {advice}", offset, end)
         {

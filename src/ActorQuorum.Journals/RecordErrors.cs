@@ -8,7 +8,7 @@ internal static class RecordErrors
     private const string Restart = "Restart this actor so that it recovers";
 
     public static QuorumException Erasing() =>
-        Refuse("the id is being erased. If that was interrupted, run `aq journal erase` or EraseAsync again");
+        Refuse("the persistence ID is being erased. If the erasure was interrupted, run `aq journal erase` or EraseAsync again");
 
     public static QuorumException Unexpected(IdRecord stored, long knownHead)
     {
@@ -16,21 +16,21 @@ internal static class RecordErrors
         if (stored.Head < knownHead)
         {
             return Refuse(
-                $"the journal ends at sequence number {stored.Head}, but this writer is at {knownHead}, so its events would leave a hole. "
-                + $"The cluster may have been restored, or the id erased. {Restart}");
+                $"the journal ends at sequence number {stored.Head}, but this writer is at {knownHead}, so its events would leave a gap. "
+                + $"The cluster may have been restored, or the ID erased. {Restart}");
         }
 
         return Refuse(stored.Head > knownHead
             ? $"another writer has stored events up to sequence number {stored.Head}, but this one knows only {knownHead}. "
-                + "Run one actor for each persistence id, and restart this actor so that it recovers"
+                + "Run one actor for each persistence ID, and restart this actor so that it recovers"
             : $"another writer has stored other events up to sequence number {stored.Head}, after an erasure or a restore. {Restart}");
     }
 
     public static QuorumException Changed() =>
-        Refuse("another writer has deleted, erased or replaced events of this id meanwhile. Try again");
+        Refuse("another writer has concurrently deleted, erased or replaced events of this persistence ID. Try again");
 
     public static QuorumException LostSnapshot(long sequenceNr) => Refuse(
-        $"the snapshot {sequenceNr} that this actor relies on is gone. The cluster may have been restored, or the id erased. {Restart}");
+        $"the snapshot {sequenceNr} that this actor relies on is gone. The cluster may have been restored, or the ID erased. {Restart}");
 
     public static QuorumException MissingSnapshot(long deletedTo, string? cluster = null) => Refuse(
         $"the events up to {deletedTo} are deleted, and the snapshot that replaced them is missing. A restore may have lost it"
@@ -38,7 +38,7 @@ internal static class RecordErrors
         + "Check the key prefix of the snapshot store. Otherwise import the id from a backup that has the snapshot, or erase the id");
 
     public static QuorumException ForeignSnapshot(long sequenceNr) => Refuse(
-        $"the snapshot {sequenceNr} was made from other events than the journal has, before an erasure or a restore. "
+        $"the snapshot {sequenceNr} does not match the journal's events, because it was taken before an erasure or a restore. "
         + "If this error repeats, erase the id together with its snapshots, and import the events that it should have");
 
     public static QuorumException Importing(IdRecord stored) => Refuse(

@@ -8,7 +8,7 @@ using Akka.Persistence;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Adds clusters to a journal, and erases persistence ids. Each method can be interrupted, and called again.</summary>
+/// <summary>Erases persistence IDs, and manages the clusters of a journal. Every method is safe to retry after an interruption.</summary>
 public sealed class JournalAdmin
 {
     private const string NoSnapshots = "akka.persistence.no-snapshot-store";
@@ -50,23 +50,23 @@ public sealed class JournalAdmin
         ];
     }
 
-    /// <summary>Returns the journal's clusters, and whether each can serve it. It waits up to 5 s for a cluster.</summary>
+    /// <summary>Returns the journal's clusters and whether each can serve it, waiting up to 5 seconds for a response.</summary>
     /// <param name="cancellationToken">Stops the wait.</param>
     /// <returns>The clusters, in the order in which they were added.</returns>
-    /// <exception cref="QuorumException">No cluster has told the map.</exception>
+    /// <exception cref="QuorumException">The journal's map could not be read from any cluster.</exception>
     public async Task<IReadOnlyList<JournalClusterStatus>> GetClustersAsync(CancellationToken cancellationToken = default) =>
         await JournalSurvey.RunAsync(_routers[0], s_surveyTimeout, cancellationToken).ConfigureAwait(false);
 
     /// <summary>
-    /// Gives a further cluster its share of the slices, while the actors run. Stored events stay where they are. If the journal has a
-    /// cluster of this name, the call only finishes the moves to it. So each process can make it at its start.
+    /// Adds a cluster to the journal and assigns it a share of the slices, while the actors run. Stored events stay where they are. If
+    /// the journal already has a cluster of this name, the call only completes unfinished moves, so every replica can call it at startup.
     /// </summary>
-    /// <param name="name">The cluster's name. Without endpoints, every program must name it in its <see cref="JournalClusters"/>.</param>
+    /// <param name="name">The cluster's name. Without endpoints, every replica must name it in its <see cref="JournalClusters"/>.</param>
     /// <param name="endpoints">The cluster's client addresses, such as <c>10.0.1.1:2391,10.0.1.2:2391</c>, or null.</param>
-    /// <param name="relieves">A cluster that hands over all its slices, for example because it is full. Null takes some from all.</param>
+    /// <param name="relieves">A cluster whose slices all move, for example because it is full. Null takes some from each cluster.</param>
     /// <param name="cancellationToken">Stops the work.</param>
     /// <returns>The journal's clusters.</returns>
-    /// <exception cref="QuorumException">A cluster does not answer, or the new one is in use already.</exception>
+    /// <exception cref="QuorumException">A cluster does not respond, or the new cluster already has data of this journal.</exception>
     public async Task<IReadOnlyList<JournalClusterStatus>> AddClusterAsync(
         string name, string? endpoints = null, string? relieves = null, CancellationToken cancellationToken = default)
     {
@@ -86,8 +86,8 @@ public sealed class JournalAdmin
     /// <summary>Lets a restored or replaced cluster serve its slices again, without the events that it has lost.</summary>
     /// <param name="name">The cluster's name.</param>
     /// <param name="cancellationToken">Stops the work.</param>
-    /// <returns>A task that ends when the cluster serves.</returns>
-    /// <exception cref="QuorumException">A cluster does not answer, or is not the one that its name means.</exception>
+    /// <returns>A task that completes when the cluster serves the journal again.</returns>
+    /// <exception cref="QuorumException">A cluster does not respond, or the name leads to a different cluster.</exception>
     public async Task AcceptClusterAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
@@ -101,15 +101,19 @@ public sealed class JournalAdmin
         }
     }
 
-    /// <summary>Removes a persistence id with its events, snapshots and index entries. A running actor can store no more.</summary>
-    /// <param name="persistenceId">The persistence id. It can begin again at sequence number 1 afterwards.</param>
+    /// <summary>
+    /// Permanently removes a persistence ID with its events, snapshots and index entries. Stop the actor first: an actor that is still
+    /// running keeps its state in memory, but can no longer persist. Let projections catch up too, because they never receive erased
+    /// events. If another plugin is the default snapshot store, the ID's snapshots are also deleted there.
+    /// </summary>
+    /// <param name="persistenceId">The persistence ID. It can begin again at sequence number 1 afterwards.</param>
     /// <param name="waitForFiles">
-    /// Whether to wait until the bytes have left the files of every member. Each member rewrites all its files for that, and the call
-    /// waits for members that are down. Calls that overlap share most of this work.
+    /// Whether to wait until the data is physically removed from every member. This makes each member rewrite all its files, and the call
+    /// waits for members that are down. Concurrent calls share most of this work.
     /// </param>
     /// <param name="cancellationToken">Stops the work, or the wait.</param>
-    /// <returns>The removed data, and the places that can still have it.</returns>
-    /// <exception cref="QuorumException">A cluster does not answer, or the actor is still writing.</exception>
+    /// <returns>How much was removed, and where copies of the data can remain.</returns>
+    /// <exception cref="QuorumException">A cluster does not respond, or the actor is still writing.</exception>
     public async Task<ErasedId> EraseAsync(string persistenceId, bool waitForFiles = false, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(persistenceId);
@@ -127,7 +131,7 @@ public sealed class JournalAdmin
         var delete = new DeleteSnapshots(persistenceId, SnapshotSelectionCriteria.Latest);
         var answer = await plugin.Ask(delete, s_pluginTimeout, cancellationToken).ConfigureAwait(false);
         if (answer is DeleteSnapshotsFailure { Cause: var cause })
-            throw new QuorumException(QuorumError.Refused, $"{_foreignSnapshots} keeps its snapshots: {cause.Message}", cause);
+            throw new QuorumException(QuorumError.Refused, $"{_foreignSnapshots} cannot delete the snapshots: {cause.Message}", cause);
     }
 
     private static async Task<T> ExplainAsync<T>(Task<T> work, string action, string name)

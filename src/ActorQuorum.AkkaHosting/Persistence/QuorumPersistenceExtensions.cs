@@ -5,10 +5,10 @@ using Akka.Persistence.Hosting;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Adds Akka.Persistence on the quorum to an actor system that Akka.Hosting creates.</summary>
+/// <summary>Adds ActorQuorum's Akka.Persistence plugins to an actor system that Akka.Hosting creates.</summary>
 public static class QuorumPersistenceExtensions
 {
-    /// <summary>Stores events and snapshots in the quorum, and adds <see cref="QuorumReadJournal"/>. Also call <c>WithQuorum</c>.</summary>
+    /// <summary>Adds the journal, the snapshot store and <see cref="QuorumReadJournal"/>. You must also call <c>WithQuorum</c>.</summary>
     /// <param name="builder">The builder.</param>
     /// <param name="options">The settings, or null for the defaults.</param>
     /// <returns>The same builder.</returns>
@@ -23,7 +23,7 @@ public static class QuorumPersistenceExtensions
         return options.ConfigureJournal is { } configure ? builder.WithJournal(new AdapterOptions(options), configure) : builder;
     }
 
-    /// <summary>Stores events and snapshots in the quorum, and adds <see cref="QuorumReadJournal"/>. Also call <c>WithQuorum</c>.</summary>
+    /// <summary>Adds the journal, the snapshot store and <see cref="QuorumReadJournal"/>. You must also call <c>WithQuorum</c>.</summary>
     /// <param name="builder">The builder.</param>
     /// <param name="configure">A callback that configures the plugins.</param>
     /// <returns>The same builder.</returns>
@@ -36,7 +36,7 @@ public static class QuorumPersistenceExtensions
         return builder.WithQuorumPersistence(options);
     }
 
-    /// <summary>Names the further clusters of the journals, or says how to connect to them.</summary>
+    /// <summary>Configures how the application reaches the additional clusters of a journal that spans several.</summary>
     /// <param name="builder">The builder.</param>
     /// <param name="clusters">The clusters. A later call replaces them.</param>
     /// <returns>The same builder.</returns>

@@ -8,7 +8,7 @@ namespace ActorQuorum.AkkaHosting;
 /// <summary>Describes one instance of the journal, the snapshot store and the read journal.</summary>
 public sealed class QuorumPersistenceOptions
 {
-    /// <summary>The last part of the plugin ids. The default is <c>actorquorum</c>. Give each further instance its own.</summary>
+    /// <summary>The last part of the plugin IDs. The default is <c>actorquorum</c>. Each additional instance needs its own.</summary>
     /// <exception cref="ArgumentException">The value is not 1 to 64 letters, digits, hyphens and underscores.</exception>
     public string Identifier
     {
@@ -18,7 +18,7 @@ public sealed class QuorumPersistenceOptions
             : throw new ArgumentException($"'{value}' is not an identifier: use 1 to 64 letters, digits, hyphens and underscores.");
     } = PluginSettings.DefaultIdentifier;
 
-    /// <summary>Separates the data of programs that share a cluster. Null uses the setting <c>key-prefix</c>, or the identifier.</summary>
+    /// <summary>Separates applications that share a cluster. If null, the setting <c>key-prefix</c> or the identifier is used.</summary>
     /// <exception cref="ArgumentException">The value is not 1 to 64 letters, digits, dots, hyphens and underscores.</exception>
     public string? KeyPrefix
     {
@@ -46,7 +46,7 @@ public sealed class QuorumPersistenceOptions
     /// <summary>The argument for <c>ReadJournalFor</c>.</summary>
     public string ReadJournalPluginId => $"{PluginSettings.QuerySection}.{Identifier}";
 
-    /// <summary>Creates the plugins' configuration, for a program that does not use Akka.Hosting.</summary>
+    /// <summary>Creates the plugins' configuration, for an application that does not use Akka.Hosting.</summary>
     /// <returns>The configuration. Use it as the fallback of your own.</returns>
     public Config ToConfig() => GetOverrides().WithFallback(PluginSettings.GetDefaults(Identifier));
 

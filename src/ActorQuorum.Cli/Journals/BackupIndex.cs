@@ -23,7 +23,7 @@ internal sealed record BackupIndex(string Id, List<string> KeyPrefixes, OrderedD
     {
         var path = Path.Combine(folder, FileName);
         if (!File.Exists(path))
-            throw new CommandFailedException(ExitCode.Usage, $"{folder} has no {FileName}. Pass a complete folder of `aq journal backup`.");
+            throw new CommandFailedException(ExitCode.Usage, $"{folder} has no {FileName}. Pass a complete `aq journal backup` folder.");
         try
         {
             if (new FileInfo(path).Length > MaxBytes) throw new FormatException("it is too large");

@@ -15,12 +15,12 @@ internal sealed class ClusterOptions
 {
     private readonly Option<bool> _trustsMap = new("--trust-map")
     {
-        Description = "Also log in at the endpoints that a journal has recorded. Any writer of the journal can change them.",
+        Description = "Also send the login to the endpoints recorded in the journal. Any user who can write the journal can change them.",
     };
 
     public Option<string[]> Clusters { get; } = new("--cluster")
     {
-        Description = "Reach a cluster of a journal at these endpoints, and log in there. You can repeat this option.",
+        Description = "Connect and log in to a journal's cluster at these endpoints. You can repeat this option.",
         HelpName = "NAME=HOST:PORT,...",
     };
 

@@ -23,7 +23,7 @@ internal static class EventFile
     {
         using var input = TextInput.OpenLines("events", path, MaxLineBytes);
         if (input.IsPipe)
-            throw new CommandFailedException(ExitCode.Usage, $"{path} is a pipe, but an import reads twice. Save the events in a file.");
+            throw new CommandFailedException(ExitCode.Usage, $"{path} is a pipe, but an import reads twice. Save it to a file first.");
         while (input.ReadLine() is { } line)
         {
             if (!string.IsNullOrWhiteSpace(line)) yield return Parse(path, input.LineNumber, line) with { Line = input.LineNumber };
@@ -42,14 +42,14 @@ internal static class EventFile
             if (json.ValueKind != JsonValueKind.Object)
                 throw new FormatException("this is not an object. Use a file from `aq journal export`");
             if (json.TryGetProperty("kind", out _)) return ParseOther(json, GetText(json, "persistence_id"));
-            if (json.TryGetProperty("error", out _)) throw new FormatException("this event was damaged. Repair the line, or remove it");
+            if (json.TryGetProperty("error", out _)) throw new FormatException("this event is corrupt. Repair the line, or remove it");
             var sequenceNr = Get(json, "sequence_nr", "a whole number", value => value.GetInt64());
             if (sequenceNr < 1) throw new FormatException("\"sequence_nr\" must be at least 1");
             var payload = new Payload(
                 Get(json, "serializer_id", "a number", value => value.GetInt32()), GetText(json, "serializer_manifest"), GetPayload(json));
             var timestamp = Get(json, "timestamp", "a time such as 2026-01-31T12:00:00Z", value => ParseTime(ToText(value)));
-            var tags = Get(json, "tags", "a list of texts", value => value.EnumerateArray().Select(ToText).Distinct().ToArray());
-            if (tags.Length > MaxTags) throw new FormatException($"an event can have {MaxTags} tags");
+            var tags = Get(json, "tags", "a list of strings", value => value.EnumerateArray().Select(ToText).Distinct().ToArray());
+            if (tags.Length > MaxTags) throw new FormatException($"an event can have at most {MaxTags} tags");
             Array.Sort(tags, StringComparer.Ordinal);
             var stored = new StoredEvent(sequenceNr, timestamp, GetText(json, "writer"), GetText(json, "manifest"), tags, payload);
             return new ExportedEvent(new(FoundEvent.NoOffset, GetText(json, "persistence_id"), stored));

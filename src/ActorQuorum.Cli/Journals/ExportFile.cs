@@ -42,7 +42,7 @@ internal static class ExportFile
 
         foreach (var (name, problem) in export.Problems.OrderBy(pair => pair.Key, StringComparer.Ordinal).Take(MaxWarnings))
             ErrorLine.Write($"The file lacks the state of '{EventOutput.Name(name)}': {problem.TrimEnd('.')}.");
-        if (export.Problems.Count > MaxWarnings) ErrorLine.Write($"Ids with such problems: {export.Problems.Count}.");
+        if (export.Problems.Count > MaxWarnings) ErrorLine.Write($"IDs with such problems: {export.Problems.Count}.");
         if (snapshots.Router != router && id is null && counts.Snapshots == 0)
             ErrorLine.Write($"There are no snapshots under the key prefix '{snapshots.Router.Keys.Prefix}'. Check --snapshot-prefix.");
         return counts;

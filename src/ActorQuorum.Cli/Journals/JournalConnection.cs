@@ -13,7 +13,7 @@ namespace ActorQuorum.Cli.Journals;
 internal sealed class JournalConnection : IDisposable
 {
     public const string NoLoginAdvice =
-        "It requires a login, but only the journal's map names its endpoints. If you trust them, pass --cluster, or --trust-map.";
+        "It requires a login, but its endpoints come only from the journal's map. If you trust them, pass --cluster or --trust-map.";
 
     private readonly EtcdClient _entry;
     private readonly List<EtcdClient> _others = [];

@@ -70,7 +70,7 @@ internal sealed class ImportCheck(ChainReader reader)
         foreach (var (id, place) in unknown.Zip(places))
         {
             if (place.Record.IsErasing)
-                throw new InvalidLineException(page.Find(item => item.PersistenceId == id)!, "is being erased. Finish that");
+                throw new InvalidLineException(page.Find(item => item.PersistenceId == id)!, "is being erased. Finish that first");
             Ids[id] = new(place);
         }
 
@@ -89,18 +89,18 @@ internal sealed class ImportCheck(ChainReader reader)
             if ((id.First?.Event.SequenceNr - 1 ?? id.DeletedTo) > id.Head)
             {
                 throw new InvalidLineException(
-                    line, $"would leave a hole, because the journal ends at event {id.Head}. Import the earlier events too");
+                    line, $"would leave a gap, because the journal ends at event {id.Head}. Import the earlier events too");
             }
 
             // A delete has overtaken the export. Only a new id gets the record that puts a snapshot in the place of those events.
             if (id.ContinuedTo < id.DeletedTo)
             {
                 throw new InvalidLineException(
-                    id.Record!, $"would leave a hole, because the file lacks the deleted event {id.ContinuedTo + 1}. Erase the id first");
+                    id.Record!, $"would leave a gap, because the file lacks the deleted event {id.ContinuedTo + 1}. Erase the ID first");
             }
 
             if (!id.IsOwn && !await ContinuesAsync(id, cancellationToken).AnyContext())
-                throw new InvalidLineException(line, "does not continue the events in the journal. Export those, and erase the id first");
+                throw new InvalidLineException(line, "does not continue the events in the journal. Export those, and erase the ID first");
         }
     }
 
@@ -120,7 +120,7 @@ internal sealed class ImportCheck(ChainReader reader)
         switch (item)
         {
             case ExportedEvent { Event.SequenceNr: var number } next:
-                const string Rule = "Keep the events of an id in their order, and each only once";
+                const string Rule = "List the events of a persistence ID in order, and each only once";
                 if (number <= id.Last) throw new InvalidLineException(item, $"follows event {id.Last}. {Rule}");
                 id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
                 id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
@@ -149,7 +149,7 @@ internal sealed class ImportCheck(ChainReader reader)
         await foreach (var stored in pages.SelectMany(page => page).AnyContext())
         {
             if (wanted.TryGetValue(stored.SequenceNr, out var own) && !AreEqual(stored, own.Event))
-                throw new InvalidLineException(own, "differs from the one in the journal. Export its events, and erase the id first");
+                throw new InvalidLineException(own, "differs from the one in the journal. Export its events, and erase the ID first");
         }
     }
 }

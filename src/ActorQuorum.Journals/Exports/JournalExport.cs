@@ -18,7 +18,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 {
     private const int IdsAtOnce = 16;
     private const int MaxAttempts = 10;
-    private const string UnknownText = "this is the SHA-256 hash of a long id whose text is not stored. Export that id by its name";
+    private const string UnknownText = "this is the SHA-256 hash of a long persistence ID whose text is not stored. Export it by name";
 
     private readonly ChainReader _reader = new(router, isUrgent: false);
     private readonly Dictionary<string, Progress> _ids = [];

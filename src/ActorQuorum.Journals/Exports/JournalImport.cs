@@ -135,7 +135,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         var result = await router.RunAsync(view => view.GetOwner(name).TryChangeAsync(arrival, cancellationToken), cancellationToken)
             .AnyContext();
         if (result == ChangeResult.Outdated)
-            throw new QuorumException(QuorumError.Refused, $"'{persistenceId}' has changed meanwhile. Stop its actor, and import again.");
+            throw new QuorumException(QuorumError.Refused, $"'{persistenceId}' changed during the import. Stop its actor, and retry.");
         if (result is null) return;
         id.Head = record.Head;
         id.Writer = _writer;
@@ -158,7 +158,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         await writer.WriteInOrderAsync(writes.Keys).AnyContext();
         if (writes.Keys.FirstOrDefault(write => write.Task.IsFaulted) is { Task.Exception.InnerException: { } cause } failed)
         {
-            var problem = failed.ConflictingHead is null ? cause.Message.TrimEnd('.') : "the id has changed meanwhile, so stop its actor";
+            var problem = failed.ConflictingHead is null ? cause.Message.TrimEnd('.') : "the ID changed concurrently, so stop its actor";
             var error = (cause as QuorumException)?.Error ?? QuorumError.Refused;
             var remedy = error == QuorumError.TooLarge ? "Raise the nodes' limits.request-size, and run" : "Run";
             throw new QuorumException(
@@ -192,7 +192,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             {
                 throw new QuorumException(
                     QuorumError.Refused,
-                    $"'{persistenceId}' has a newer snapshot than {Source}. Remove its line, or erase the id. Then import again.");
+                    $"'{persistenceId}' has a newer snapshot than {Source}. Remove that line, or erase the ID. Then import again.");
             }
 
             if (hasNewer && !id.IsEdited) continue;

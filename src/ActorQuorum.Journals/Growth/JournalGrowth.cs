@@ -25,8 +25,8 @@ internal sealed class JournalGrowth(JournalRouter router)
     /// <param name="cancellationToken">Stops the work.</param>
     public async Task<JournalMap> AddAsync(string name, string endpoints, string? relieves, CancellationToken cancellationToken)
     {
-        if (!PersistenceKeys.IsName(name)) throw Refuse($"'{name}' is not a name for a cluster: {PersistenceKeys.NameRule}");
-        if (name == JournalMap.FirstName) throw Refuse($"'{name}' is the name of the cluster that the journal began in. Choose another");
+        if (!PersistenceKeys.IsName(name)) throw Refuse($"'{name}' is not a valid cluster name: {PersistenceKeys.NameRule}");
+        if (name == JournalMap.FirstName) throw Refuse($"'{name}' is reserved for the journal's original cluster. Choose another name");
         RequireShort(endpoints);
         RequireShort(FirstEndpoints);
         for (var step = 0; step < JournalRouter.MaxAttempts; step++)
@@ -75,7 +75,7 @@ internal sealed class JournalGrowth(JournalRouter router)
     private static void RequireShort(string endpoints)
     {
         if (endpoints.Length > JournalMap.MaxEndpointsLength)
-            throw Refuse($"the endpoints of a cluster can have {JournalMap.MaxEndpointsLength} characters. Give fewer");
+            throw Refuse($"the endpoints of a cluster can have at most {JournalMap.MaxEndpointsLength} characters. Pass fewer");
     }
 
     private static int FindCluster(JournalMap map, string name) => map.Find(name) is >= 0 and var number
@@ -89,8 +89,8 @@ internal sealed class JournalGrowth(JournalRouter router)
     {
         var map = stored ?? JournalMap.Create(new(NewId(), JournalMap.FirstName, FirstEndpoints));
         int? relieved = relieves is null ? null : FindCluster(map, relieves);
-        if (relieved is { } source && !map.GetSlicesOf(source).Any()) throw Refuse($"cluster '{relieves}' has no slices to hand over");
-        if (map.Clusters.Length == JournalMap.MaxClusters) throw Refuse($"a journal can have {JournalMap.MaxClusters} clusters");
+        if (relieved is { } source && !map.GetSlicesOf(source).Any()) throw Refuse($"cluster '{relieves}' has no slices left to move");
+        if (map.Clusters.Length == JournalMap.MaxClusters) throw Refuse($"a journal can have at most {JournalMap.MaxClusters} clusters");
         var added = router.Open(wanted with { Id = NewId() });
         var hasData = await added.HasDataAsync(cancellationToken).AnyContext();
         var share = added.FindShare((await added.ReadShareAsync(added.Unqueued, cancellationToken).AnyContext()).Found);

@@ -29,7 +29,7 @@ internal static class JournalSurvey
             {
                 throw new QuorumException(
                     QuorumError.TimedOut,
-                    $"{subject}no answer within {timeout.TotalSeconds} s. Check that a majority of the nodes is running.");
+                    $"{subject}no response within {timeout.TotalSeconds} s. Check that a majority of the nodes is running.");
             }
         }
     }

@@ -111,7 +111,7 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
             if (await stored.TryReplaceAsync(change(stored), cancellationToken).AnyContext()) return;
         }
 
-        throw new QuorumException(QuorumError.Overloaded, $"others keep changing the projection '{name}'. Try again");
+        throw new QuorumException(QuorumError.Overloaded, $"concurrent changes keep conflicting on the projection '{name}'. Try again");
     }
 
     /// <summary>Lets a new cluster keep deleted events from its first one on, also for the projections that are down.</summary>
@@ -140,7 +140,7 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
             null => throw new QuorumException(
                 QuorumError.UpgradeNeeded, $"cluster '{Part.Name}' cannot register projections. Run version 0.12 on all its members"),
             ChangeResult.TooManySlots => throw new QuorumException(
-                QuorumError.Refused, $"a journal can know {ProjectionSlot.MaxPerJournal} projections. Use the name of a removed one"),
+                QuorumError.Refused, $"a journal can have at most {ProjectionSlot.MaxPerJournal} projections. Reuse a removed one's name"),
             var result => result == ChangeResult.Done,
         };
     }

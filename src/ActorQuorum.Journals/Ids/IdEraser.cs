@@ -46,7 +46,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     }
 
     private static QuorumException IsRunning(string change) =>
-        new(QuorumError.Refused, $"the id has {change} meanwhile. Stop its actor and any other erasure, and erase it again");
+        new(QuorumError.Refused, $"the ID has {change} during the erasure. Stop its actor and any other erasure, and erase it again");
 
     /// <summary>A damaged value must not keep the rest from being erased. Its chunks cannot be found any more.</summary>
     private static Guid? FindUpload(KeyValue stored, bool isMarker)
@@ -122,7 +122,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
 
         async Task<ReadOnlyMemory<byte>> SendAsync() =>
             await part.Unqueued.TrySendAsync(CommandKind.PurgeJournal, new JournalPurge(part.Keys, revision).Encode(), cancellationToken)
-                .AnyContext() ?? throw CommandSender.LacksClusters($"the id is erased, but its bytes stay, because cluster '{part.Name}'");
+                .AnyContext() ?? throw CommandSender.LacksClusters($"the ID is erased, but its data stays on disk: cluster '{part.Name}'");
     }
 
     private async Task ConfirmAsync(JournalView view, JournalPart part, CancellationToken cancellationToken)

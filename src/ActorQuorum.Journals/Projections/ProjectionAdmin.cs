@@ -109,7 +109,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             }
         }
 
-        throw new QuorumException(QuorumError.Refused, "that event is not among the projection's next ones. Take it from its error");
+        throw new QuorumException(QuorumError.Refused, "that event is not among the projection's next events. Check its error message");
     }
 
     /// <summary>A mark stays, so that a program that still has the projection does not go on as if it had missed nothing.</summary>
@@ -187,7 +187,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         for (var cluster = 0; isKnown && cluster < view.Parts.Length; cluster++)
             isKnown = await new LostOffsets(router).FindAsync([target], cluster, cancellationToken).AnyContext() is null;
         if (!isKnown)
-            throw new QuorumException(QuorumError.Refused, "that is no offset of this whole journal. Take one from `aq journal show`");
+            throw new QuorumException(QuorumError.Refused, "that is not an offset of the whole journal. Use one from `aq journal show`");
     }
 
     private Task<bool> ChangeAsync(string name, Func<Registration, int, Registration> change, CancellationToken cancellationToken) =>

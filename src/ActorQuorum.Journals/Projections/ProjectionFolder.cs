@@ -29,7 +29,8 @@ internal sealed class ProjectionFolder
     private const int MaxProblemLength = 2000;
 
     private const string UnknownAfterRestore =
-        "It is new to a journal that was once restored. If it has run before that restore, rebuild its view, which can have lost events.";
+        "It is new to a journal that was once restored. If it ran before that restore, rebuild its read model, which may contain lost "
+        + "events.";
 
     /// <summary>Begins the folders of other journals, which follow all other keys.</summary>
     private const char OtherJournals = '~';

@@ -75,8 +75,8 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     /// <summary>Each round of a registrar follows a read of the folder, so its age covers both.</summary>
     private ProjectionProblem? Unknown =>
         _reading?.Folder.IsConfirmedFor(processId) != true || Registrars.Any(registrar => registrar.Age > s_maxAge)
-            ? new("Its state is not known, because a cluster or a process has not answered.")
-            : _reading.VacantSince is null ? null : new("Some slices wait for a worker.");
+            ? new("Its state is not known, because a cluster or a replica has not responded.")
+            : _reading.VacantSince is null ? null : new("Some slices are waiting for a worker.");
 
     private ProjectionProblem? OfOthers =>
         _reading?.Folder.Claims.Find(claim => claim.Id != processId && claim.Problem.Length > 0) is { } other

@@ -114,7 +114,7 @@ internal sealed class IndexMerge(
         var advice = "It belongs to another journal, or to events that a restore has lost. Start again without an offset.";
         if (HasReturned) advice = "A restore has lost events. Start again from the offset that you have stored.";
         if (resume is not null)
-            advice = $"The reader has seen events that a restore has lost. Rebuild its result, or continue from {resume}.";
+            advice = $"The reader has seen events that a restore has lost. Rebuild the read model, or continue from {resume}.";
         var message = $"The cluster '{view.Parts[cluster].Name}' has not issued its part of the offset {Position}. {advice}";
         return new(message, unknown.Offset, resumeOffset: 0) { ResumeText = resume, Cluster = cluster };
     }

@@ -6,13 +6,13 @@ namespace ActorQuorum.Journals.Slicing;
 internal static class ClusterErrors
 {
     public static QuorumException NoShare(JournalPart part) => Refuse(
-        part, $"has no share of the journal '{part.Keys.Prefix}'. It is another cluster, or was emptied, or was restored from a time "
+        part, $"holds no part of the journal '{part.Keys.Prefix}'. It is another cluster, or was emptied, or was restored from a time "
         + $"before it joined. Check its endpoints. To continue without what it has lost, run {Accept(part)}");
 
     public static QuorumException OtherJournal(JournalPart part) =>
         Refuse(
             part, $"belongs to another journal with the key prefix '{part.Keys.Prefix}'. Check its endpoints. "
-            + "After `aq journal restore`, restart this program");
+            + "After `aq journal restore`, restart this application");
 
     public static QuorumException Swapped(JournalPart part, JournalMap map, JournalShare found) => Refuse(
         part, map.Find(found.Id) is >= 0 and var other
@@ -28,18 +28,18 @@ internal static class ClusterErrors
         + $"To go back, stop the replacement, and run {Accept(part)} with the former endpoints");
 
     public static QuorumException ForeignData(JournalPart part) => Refuse(
-        part, $"has data with the key prefix '{part.Keys.Prefix}', but is no part of this journal. "
+        part, $"has data with the key prefix '{part.Keys.Prefix}', but is not part of this journal. "
         + "Check that the clusters are not swapped");
 
     public static QuorumException Hole(IEnumerable<JournalPart> suspects, long from, long to) => new(
         QuorumError.Refused,
         $"cluster {List(suspects)} lacks the events {from} to {to}, which later ones "
-        + "build on. It was restored, or an erasure did not finish. Erase the id, and import the events that it should have");
+        + "build on. It was restored, or an erasure did not finish. Erase the ID, and import the events that it should have");
 
     public static QuorumException LostReplacement(IEnumerable<JournalPart> suspects, JournalPart former) => new(
         QuorumError.Refused,
-        $"cluster {List(suspects)} was restored to a time before this id deleted its old events or snapshots in cluster '{former.Name}'. "
-        + "Their replacement is lost. Erase the id, and import the events that it should have");
+        $"cluster {List(suspects)} was restored to a time before this ID deleted its old events or snapshots in cluster '{former.Name}'. "
+        + "The snapshot that replaced them is lost. Erase the ID, and import the events that it should have");
 
     private static string List(IEnumerable<JournalPart> suspects) => string.Join(" or ", suspects.Select(part => $"'{part.Name}'"));
 

@@ -35,5 +35,5 @@ internal sealed class ClusterLinks(IReadOnlyDictionary<string, QuorumStore> name
         ? connect(cluster)
         : throw new QuorumException(
             QuorumError.Refused,
-            "it is missing in this program's setup, and the journal's map has no endpoints for it. Add it to the setup");
+            "it is missing in this application's setup, and the journal's map has no endpoints for it. Add it to JournalClusters");
 }

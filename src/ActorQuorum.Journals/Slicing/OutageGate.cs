@@ -40,7 +40,7 @@ internal sealed class OutageGate(Func<Task> probe)
                 var answers = Volatile.Read(ref _answers);
                 await ((Task)reading).WaitAsync(s_maxSilence, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
                 if (!reading.IsCompleted && answers == Volatile.Read(ref _answers))
-                    throw new QuorumException(QuorumError.TimedOut, $"it has answered no read for {s_maxSilence.TotalSeconds} s");
+                    throw new QuorumException(QuorumError.TimedOut, $"it has not responded to a read for {s_maxSilence.TotalSeconds} s");
             }
 
             var result = await reading.AnyContext();

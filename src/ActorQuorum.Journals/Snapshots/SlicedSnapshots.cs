@@ -102,7 +102,7 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
             incomplete = manifest.Upload;
         }
 
-        throw new QuorumException(QuorumError.Refused, "another writer keeps replacing the snapshots of this id. Try again");
+        throw new QuorumException(QuorumError.Refused, "another writer keeps replacing the snapshots of this persistence ID. Try again");
     }
 
     /// <summary>

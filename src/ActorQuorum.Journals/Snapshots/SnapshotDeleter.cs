@@ -118,7 +118,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         {
             throw new QuorumException(
                 QuorumError.UpgradeNeeded,
-                "the id could not recover without its last snapshot, because a cluster runs version 0.10. Upgrade it, and delete again");
+                "the actor could not recover without its last snapshot, because a cluster runs version 0.10. Upgrade it, and delete again");
         }
 
         var release = new IdRelease(_id, place.Record.CreatedAt) { UnneededAt = deletedTo };

@@ -121,6 +121,6 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
             entry = changed;
         }
 
-        throw new QuorumException(QuorumError.Overloaded, "other deletes keep changing the same events. Repeat the delete");
+        throw new QuorumException(QuorumError.Overloaded, "other deletes keep changing the same events. Retry the delete");
     }
 }

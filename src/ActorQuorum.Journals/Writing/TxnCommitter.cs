@@ -62,7 +62,7 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
         }
 
         throw new QuorumException(
-            QuorumError.Overloaded, $"other writers overtook this write {MaxEpochChanges} times, and nothing was stored. Reduce the load");
+            QuorumError.Overloaded, $"this write conflicted with others {MaxEpochChanges} times, and nothing was stored. Reduce the load");
     }
 
     /// <summary>Returns the new epoch, which another writer may have started.</summary>

@@ -59,7 +59,7 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
     [Theory]
     [Trait("Length", "medium")]
     [InlineData("manifest = 'note-v1'", "manifest of event 1")]
-    [InlineData("identifier = 1", "the serializer id of event 1")]
+    [InlineData("identifier = 1", "the serializer ID of event 1")]
     public async Task The_verification_sees_more_than_the_payload(string change, string difference)
     {
         await using var plugins = Start();

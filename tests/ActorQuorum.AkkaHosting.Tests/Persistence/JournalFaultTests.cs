@@ -88,7 +88,7 @@ public sealed class JournalFaultTests(SharedNode shared)
         await using var plugins = new PluginSystem(shared.Store);
         for (var number = 1; number <= restored; number++) await plugins.WriteAsync("a", number, "kept");
 
-        (await plugins.FailToWriteAsync("a", 7, "ahead")).Message.ShouldMatch($"ends at sequence number {restored}, .* at 6, .* hole");
+        (await plugins.FailToWriteAsync("a", 7, "ahead")).Message.ShouldMatch($"ends at sequence number {restored}, .* at 6, .* gap");
         await plugins.WriteAsync("a", (await plugins.ReplayAsync("a")).Highest + 1, "next");
 
         (await plugins.ReplayAsync("a")).SequenceNrs.ShouldBe(Enumerable.Range(1, restored + 1).Select(number => (long)number));

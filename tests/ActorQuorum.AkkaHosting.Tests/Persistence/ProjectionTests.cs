@@ -73,7 +73,7 @@ public sealed class ProjectionTests(SharedNode shared) : PluginTestBase(shared)
     }
 
     [Theory]
-    [InlineData("a b", 1, "not a name")]
+    [InlineData("a b", 1, "not a valid projection name")]
     [InlineData("sum", 0, "Workers is 0")]
     [InlineData("taken", 1, "added twice")]
     public void A_bad_setup_is_refused_at_once(string name, int workers, string problem)

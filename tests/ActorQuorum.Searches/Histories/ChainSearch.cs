@@ -118,7 +118,7 @@ internal sealed class ChainSearch(Random random, JournalSite site, JournalRouter
         await RequireAsync(reading, from, works: !IsLostFrom(from), "query");
 
         // The other errors advise to try again, which would never help.
-        if (IsLostFrom(from)) reading.Exception!.Message.ShouldContain("Erase the id");
+        if (IsLostFrom(from)) reading.Exception!.Message.ShouldContain("Erase the ID");
     }
 
     private async Task RecoverAsync(int saved)

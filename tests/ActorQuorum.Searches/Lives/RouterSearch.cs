@@ -74,10 +74,10 @@ internal sealed class RouterSearch
     private async Task ConfirmAsync(JournalView view)
     {
         var lag = _random.Pick(-1, -1, -1, 0, 1, ReplacementCheck.Leap + 1, ReplacementCheck.MissedVersions - _random.Next(2));
-        var fault = _random.Pick(null, null, null, "another journal", "is swapped", "can lack events", "can lack events", "has no share");
+        var fault = _random.Pick(null, null, null, "another journal", "is swapped", "can lack events", "can lack events", "holds no part");
         var map = PlantedMaps.Create(Known - lag, isForeign: fault == "another journal");
         _site["b"].Plant(fault == "is swapped" ? "c" : "b", map, isRestored: fault == "can lack events");
-        if (fault == "has no share") _site["b"].Delete(new((lag < 0 ? PlantedMaps.Keys.Map : PlantedMaps.Keys.Share).Memory, default));
+        if (fault == "holds no part") _site["b"].Delete(new((lag < 0 ? PlantedMaps.Keys.Map : PlantedMaps.Keys.Share).Memory, default));
         if (lag > ReplacementCheck.Leap + 1) fault ??= "was replaced";
 
         var error = await Record.ExceptionAsync(() => _router.ConfirmAsync(view, Part, default));
@@ -154,7 +154,7 @@ internal sealed class RouterSearch
         var map = PlantedMaps.Create(Known).WithEndpoints(1, canConnect ? "" : "b");
         var router = await RouteAsync("first");
         var error = await Record.ExceptionAsync(() => router.VerifyAsync(router.Current!.Parts[1], default));
-        error.ShouldBeOfType<QuorumException>().Message.ShouldContain("Add it to the setup");
+        error.ShouldBeOfType<QuorumException>().Message.ShouldContain("Add it to JournalClusters");
         foreach (var name in PlantedMaps.Names) _site[name].Plant(name, map, isRestored: true);
         router = await RouteAsync(PlantedMaps.Names);
         await CopyCheck.RequireNoCopyAsync(router, router.Current!, "b", isDeclared: false, default);

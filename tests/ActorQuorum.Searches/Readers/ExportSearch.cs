@@ -101,7 +101,7 @@ internal sealed class ExportSearch(Random random)
         var copy = await CopyAsync(file);
 
         // A snapshot of another life fails the recovery, but an export leaves it out.
-        if (!hasProblems && recovery.Exception?.Message.Contains("made from other events", StringComparison.Ordinal) == true)
+        if (!hasProblems && recovery.Exception?.Message.Contains("does not match the journal", StringComparison.Ordinal) == true)
         {
             RequireTrue(copy);
             return;

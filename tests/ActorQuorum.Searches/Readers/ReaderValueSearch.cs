@@ -88,7 +88,7 @@ internal static class ReaderValueSearch
     {
         var known = new IdRecord(random.Next(1, 99), Writer: 1);
         var (stored, cause) = random.Pick(
-            (known with { IsErasing = true }, "being erased"), (known with { Head = known.Head - 1 }, "a hole"),
+            (known with { IsErasing = true }, "being erased"), (known with { Head = known.Head - 1 }, "a gap"),
             (known with { Head = known.Head + 1 }, "Run one actor"), (known with { Writer = 2 }, "other events"));
         RecordErrors.Unexpected(stored, known.Head).Message.ShouldContain(cause);
     }

@@ -39,7 +39,7 @@ public sealed class AppendTests
         await _rig.WriteAsync("a", 1, 3);
         var digest = _rig.Disk.Digest;
 
-        (await Should.ThrowAsync<QuorumException>(() => _rig.WriteAsync(id, 5, 1))).Message.ShouldContain("would leave a hole");
+        (await Should.ThrowAsync<QuorumException>(() => _rig.WriteAsync(id, 5, 1))).Message.ShouldContain("would leave a gap");
 
         _rig.Disk.Digest.ShouldBe(digest);
     }

@@ -6,34 +6,35 @@ using Akka.Actor.Setup;
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>
-/// Names the clusters of a journal that has several. With Akka.Hosting, pass it to <c>WithJournalClusters</c>. Otherwise, pass it to
-/// <c>ActorSystem.Create</c> together with the other setups. Naming a cluster does not add it to the journal: see
-/// <c>JournalAdmin.AddClusterAsync</c>.
+/// Tells an application how to reach the clusters of a journal that spans several. With Akka.Hosting, pass it to
+/// <c>WithJournalClusters</c>; otherwise pass it to <c>ActorSystem.Create</c> together with the other setups. Naming a cluster here does
+/// not add it to the journal: see <c>JournalAdmin.AddClusterAsync</c>.
 /// </summary>
 public sealed class JournalClusters : Setup
 {
-    /// <summary>The name of the cluster that a journal begins in. Unless it is added here, it is the one from <c>WithQuorum</c>.</summary>
+    /// <summary>The name of a journal's original cluster. Unless you add it here, it is the cluster from <c>WithQuorum</c>.</summary>
     public const string FirstName = JournalMap.FirstName;
 
     private readonly Dictionary<string, QuorumStore> _stores = [];
 
     /// <summary>
-    /// Completes the options of a client, for example with a login or certificates. It gets the name of a cluster that is not added here,
-    /// and options with the endpoints that the journal has recorded for it.
+    /// Configures the client of each cluster that is not named here, for example with a login or certificates. The callback receives the
+    /// cluster's name, and options with the endpoints that the journal has recorded. Any user who can write the journal can change those
+    /// endpoints, so check them, or use TLS, before you add a login that is also valid elsewhere.
     /// </summary>
     public Func<string, QuorumClientOptions, QuorumClientOptions>? ConfigureClient { get; init; }
 
-    /// <summary>Names a cluster.</summary>
+    /// <summary>Names a cluster, and supplies the store through which the application reaches it.</summary>
     /// <param name="name">1 to 64 letters, digits, dots, hyphens and underscores.</param>
-    /// <param name="store">The store of a client or of an embedded node. Stop that after the actor system has terminated.</param>
+    /// <param name="store">The store of a client or of an embedded node. Keep it running until the actor system has terminated.</param>
     /// <returns>This object.</returns>
-    /// <exception cref="ArgumentException">The name is invalid, or is in use.</exception>
+    /// <exception cref="ArgumentException">The name is invalid, or was already added.</exception>
     public JournalClusters Add(string name, QuorumStore store)
     {
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(store);
         if (!PersistenceKeys.IsName(name))
-            throw new ArgumentException($"'{name}' is not a name for a cluster: {PersistenceKeys.NameRule}.", nameof(name));
+            throw new ArgumentException($"'{name}' is not a valid cluster name: {PersistenceKeys.NameRule}.", nameof(name));
         return _stores.TryAdd(name, store) ? this : throw new ArgumentException($"The cluster '{name}' is named twice.", nameof(name));
     }
 

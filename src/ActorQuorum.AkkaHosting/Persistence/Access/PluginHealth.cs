@@ -33,6 +33,6 @@ internal static class PluginHealth
         }
 
         PersistenceHealthCheckResult Fail(PersistenceHealthStatus status, string problem, Exception? cause) =>
-            new(status, $"Cannot read from the quorum: {problem}", cause, result.Data);
+            new(status, $"Cannot read from the cluster: {problem}", cause, result.Data);
     }
 }

@@ -3,7 +3,7 @@ using ActorQuorum.Journals;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>A stored event cannot be read, because its serializer or its event adapter has failed, or because it is damaged.</summary>
+/// <summary>A stored event cannot be read, because its serializer or its event adapter failed, or because it is corrupt.</summary>
 public sealed class UnreadableEventException : SerializationException
 {
     internal UnreadableEventException(string persistenceId, long sequenceNr, long? offset, Exception cause)
@@ -11,13 +11,13 @@ public sealed class UnreadableEventException : SerializationException
             $"Event {sequenceNr} of '{persistenceId}'{(offset is null ? "" : $" at offset {offset}")} is unreadable. {cause.Message}",
             cause) => (PersistenceId, SequenceNr, Offset) = (persistenceId, sequenceNr, offset);
 
-    /// <summary>The persistence id.</summary>
+    /// <summary>The event's persistence ID.</summary>
     public string PersistenceId { get; }
 
-    /// <summary>The sequence number. For damage, that of the last of the events that are stored together.</summary>
+    /// <summary>The event's sequence number. If the data is corrupt, this is the last of the events that were stored together.</summary>
     public long SequenceNr { get; }
 
-    /// <summary>The offset that the event has in the query, within its cluster. Null if a recovery cannot find it.</summary>
+    /// <summary>The event's offset in the query, within its cluster. Null if a recovery failed and could not find the offset.</summary>
     public long? Offset { get; }
 
     /// <summary>Programs catch damage as an <see cref="InvalidDataException"/>.</summary>

@@ -58,8 +58,8 @@ internal sealed class CopyRun
         await _from.ReadHighestAsync(CopySide.UnusedId).ConfigureAwait(false);
         await _to.ReadHighestAsync(CopySide.UnusedId).ConfigureAwait(false);
         HashSet<string> ids = [.. _options.PersistenceIds ?? (_from.ListsAllIds ? [] : throw new ArgumentException(
-            $"{_from.Name} may not list ids that have only snapshots, or whose events are all deleted. "
-            + "Set PersistenceIds to the ids in its tables, or to an empty list if there are no such ids."))];
+            $"{_from.Name} may not list persistence IDs that have only snapshots, or whose events are all deleted. "
+            + "Set PersistenceIds to the IDs in its tables, or to an empty list if there are no such IDs."))];
         if (_from.Queries is ICurrentPersistenceIdsQuery query)
             await foreach (var id in Read(query.CurrentPersistenceIds()))
                 ids.Add(id);
@@ -68,7 +68,7 @@ internal sealed class CopyRun
         {
             if (name.Text is { } id) ids.Add(id);
             else if (!hashes.Contains(Convert.ToHexString(name.Span)))
-                throw new ArgumentException("An id of over 64 bytes has only snapshots, which store its hash. Add it to PersistenceIds.");
+                throw new ArgumentException("An ID of over 64 bytes has only snapshots, which store its hash. Add it to PersistenceIds.");
         }
 
         // The source may have deleted all snapshots of an id since the last run.
@@ -129,8 +129,8 @@ internal sealed class CopyRun
             }
 
             throw new InvalidDataException(
-                $"{_options.From.ReadJournal} cannot list all events. If it fails at a skipped one, delete that in the source, "
-                + $"or set From.ReadJournal to null, and lose the tags and the order between ids. {e.Message}",
+                $"{_options.From.ReadJournal} cannot list all events. If it fails at a skipped event, delete that event in the source, "
+                + $"or set From.ReadJournal to null, and lose the tags and the order between IDs. {e.Message}",
                 e);
         }
     }

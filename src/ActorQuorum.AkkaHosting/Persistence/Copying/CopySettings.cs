@@ -65,9 +65,9 @@ internal sealed class CopySettings(Config all, PersistencePlugins plugins, strin
     {
         var type = FindClass(id) ?? throw new ArgumentException(
             $"{side}.{part} is '{id}', but the setting {id}.class is missing, or names no class. "
-            + "Check the id, and add the plugin's package and its default configuration.");
+            + "Check the plugin ID, and add the plugin's package and its default configuration.");
         return Array.Exists(otherKinds, type.IsAssignableTo)
-            ? throw new ArgumentException($"{side}.{part} is '{id}', which is another kind of plugin. Check the order of the ids.")
+            ? throw new ArgumentException($"{side}.{part} is '{id}', which is another kind of plugin. Check the order of the IDs.")
             : type;
     }
 }

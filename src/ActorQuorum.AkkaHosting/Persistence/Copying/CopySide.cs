@@ -246,7 +246,7 @@ internal sealed class CopySide
         }
         catch (TimeoutException e) when (!result.Task.IsCompleted)
         {
-            throw new TimeoutException($"{plugin.Path.Name} has not answered for {s_timeout.TotalMinutes} minutes. Check the log.", e);
+            throw new TimeoutException($"{plugin.Path.Name} has not responded for {s_timeout.TotalMinutes} minutes. Check the log.", e);
         }
         finally
         {

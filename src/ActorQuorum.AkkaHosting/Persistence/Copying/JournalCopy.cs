@@ -3,7 +3,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Copies events and snapshots from one Akka.Persistence journal to another: into the quorum, or out of it.</summary>
+/// <summary>Migrates events and snapshots between another Akka.Persistence journal and ActorQuorum, in either direction.</summary>
 public sealed class JournalCopy
 {
     private JournalCopy()
@@ -11,13 +11,14 @@ public sealed class JournalCopy
     }
 
     /// <summary>
-    /// Copies the events with their bytes, serializer ids, manifests, order, sequence numbers, timestamps and tags, how far they are
-    /// deleted, and the snapshots. Then it compares both sides. After a stop or an error, call it again to continue.
+    /// Copies all events and snapshots, and then verifies that both sides are equal. The copy preserves payload bytes, serializer IDs,
+    /// manifests, order, sequence numbers, timestamps and tags, and the sequence number up to which events are deleted. It writes only
+    /// what the target lacks, so you can call it again after a cancellation or an error.
     /// </summary>
     /// <param name="system">An actor system with the configuration of both sets of plugins, but without event adapters.</param>
     /// <param name="options">The source and the target. Nothing else may use the target until the copy is complete.</param>
     /// <param name="cancellationToken">Stops the copy.</param>
-    /// <returns>The counts.</returns>
+    /// <returns>The final counts. Check them before you switch the actors to the target.</returns>
     /// <exception cref="ArgumentException">An option or a plugin's setting is wrong. Nothing was copied.</exception>
     /// <exception cref="InvalidDataException">The two sides differ, or an event or a snapshot cannot be copied unchanged.</exception>
     public static async Task<JournalCopyProgress> RunAsync(

@@ -2,21 +2,21 @@ using System.Collections.ObjectModel;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>The plugin ids of one side of a <see cref="JournalCopy"/>.</summary>
+/// <summary>The plugin IDs of one side of a <see cref="JournalCopy"/>.</summary>
 /// <param name="Journal">The journal, such as <c>akka.persistence.journal.sql</c>.</param>
 /// <param name="SnapshotStore">The snapshot store. Null for a source without snapshots.</param>
-/// <param name="ReadJournal">The read journal. Without one, a source gives no tags, and no order between persistence ids.</param>
+/// <param name="ReadJournal">The read journal. Without one, the source's tags and its order across persistence IDs are lost.</param>
 public sealed record PersistencePlugins(string Journal, string? SnapshotStore, string? ReadJournal)
 {
-    /// <summary>Returns the ids of an instance of the quorum's plugins.</summary>
+    /// <summary>Returns the IDs of an instance of ActorQuorum's plugins.</summary>
     /// <param name="options">The instance, or null for the default one.</param>
-    /// <returns>The ids.</returns>
+    /// <returns>The plugin IDs.</returns>
     public static PersistencePlugins Quorum(QuorumPersistenceOptions? options = null) =>
         new((options ??= new()).JournalPluginId, options.SnapshotPluginId, options.ReadJournalPluginId);
 }
 
-/// <summary>Names an event or a snapshot.</summary>
-/// <param name="PersistenceId">The persistence id.</param>
+/// <summary>Identifies an event or a snapshot.</summary>
+/// <param name="PersistenceId">The persistence ID.</param>
 /// <param name="SequenceNr">The sequence number.</param>
 /// <param name="IsSnapshot">Whether it is a snapshot.</param>
 public sealed record JournalItem(string PersistenceId, long SequenceNr, bool IsSnapshot = false)
@@ -36,46 +36,46 @@ public sealed class JournalCopyOptions
     public required PersistencePlugins To { get; init; }
 
     /// <summary>
-    /// The ids to copy besides those that the source lists. Unless the source is a quorum, this must be set, if only to an empty list:
-    /// most journals do not list an id that has only snapshots, or whose events are all deleted.
+    /// The persistence IDs to copy in addition to those that the source lists. Unless the source is ActorQuorum, this must be set, if only
+    /// to an empty list, because most journals do not list an ID that has only snapshots, or whose events are all deleted.
     /// </summary>
     public IEnumerable<string>? PersistenceIds { get; init; }
 
-    /// <summary>The events and snapshots to leave out, for example because they are damaged or too large.</summary>
+    /// <summary>The events and snapshots to skip, for example because they are corrupt or too large.</summary>
     public IEnumerable<JournalItem>? Skip { get; init; }
 
     /// <summary>
-    /// Whether to deserialize each payload and serialize it again, for a target that does not take its bytes. The objects on both
+    /// Whether to deserialize each payload and serialize it again, for a target that cannot store raw bytes. The objects on both
     /// sides must have the same fields. Whatever the source's serializer drops while it reads is lost without an error.
     /// </summary>
     public bool CopiesObjects { get; init; }
 
-    /// <summary>Gets the counts about once a second, and at the end. By default, they go to the actor system's log.</summary>
+    /// <summary>Receives the counts about once a second, and at the end. By default, they are written to the actor system's log.</summary>
     public IProgress<JournalCopyProgress>? Progress { get; init; }
 }
 
 /// <summary>The counts of one run of a <see cref="JournalCopy"/>.</summary>
 public sealed record JournalCopyProgress
 {
-    /// <summary>The persistence ids of the source.</summary>
+    /// <summary>The number of persistence IDs in the source.</summary>
     public long PersistenceIds { get; init; }
 
-    /// <summary>The events that this run has written.</summary>
+    /// <summary>The number of events that this run has written.</summary>
     public long CopiedEvents { get; init; }
 
-    /// <summary>The snapshots that this run has written.</summary>
+    /// <summary>The number of snapshots that this run has written.</summary>
     public long CopiedSnapshots { get; init; }
 
-    /// <summary>The persistence ids that are complete, and equal on both sides.</summary>
+    /// <summary>The number of persistence IDs that are complete and equal on both sides.</summary>
     public long VerifiedIds { get; init; }
 
-    /// <summary>The events that are equal on both sides.</summary>
+    /// <summary>The number of events that are equal on both sides.</summary>
     public long VerifiedEvents { get; init; }
 
-    /// <summary>The verified events that have tags. It stays zero if the source's read journal does not report tags.</summary>
+    /// <summary>The number of verified events that have tags. It stays zero if the source's read journal does not report tags.</summary>
     public long TaggedEvents { get; init; }
 
-    /// <summary>The events and snapshots whose timestamps the target has replaced or rounded. The quorum never does.</summary>
+    /// <summary>The number of events and snapshots whose timestamps the target replaced or rounded. ActorQuorum never does.</summary>
     public long ChangedTimestamps { get; init; }
 
     /// <summary>The items of <see cref="JournalCopyOptions.Skip"/> that the source has, and the target therefore lacks.</summary>
@@ -86,8 +86,8 @@ public sealed record JournalCopyProgress
     } = ItemList.None;
 
     /// <summary>
-    /// The ids with deleted events that no copied snapshot replaces. Their actors recover only a part of their state. If the source's
-    /// actors do not, check <see cref="PersistencePlugins.SnapshotStore"/> and <see cref="JournalCopyOptions.Skip"/>.
+    /// The number of persistence IDs with deleted events that no copied snapshot replaces, whose actors recover only part of their state.
+    /// If they recover fully from the source, check <see cref="PersistencePlugins.SnapshotStore"/> and <see cref="Skipped"/>.
     /// </summary>
     public long IncompleteIds { get; init; }
 

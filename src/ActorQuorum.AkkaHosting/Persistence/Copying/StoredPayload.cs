@@ -28,7 +28,7 @@ internal abstract class StoredPayload
     /// <summary>Names the first part that differs, or returns null.</summary>
     public string? Compare(StoredPayload other) =>
         other._payload.Bytes is null || !_payload.Bytes.AsSpan().SequenceEqual(other._payload.Bytes) ? "the payload"
-        : _payload.SerializerId != other._payload.SerializerId ? "the serializer id"
+        : _payload.SerializerId != other._payload.SerializerId ? "the serializer ID"
         : _payload.Manifest != other._payload.Manifest ? "the serializer's manifest"
         : null;
 

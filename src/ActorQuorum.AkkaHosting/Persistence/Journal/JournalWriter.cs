@@ -34,7 +34,7 @@ internal sealed class JournalWriter(
         if (writes.Length == 0) return Task.FromResult<IImmutableList<Exception?>?>(null);
         var (id, writerGuid) = (writes[0].PersistenceId, ((IImmutableList<IPersistentRepresentation>)writes[0].Payload)[0].WriterGuid);
         if (!Array.TrueForAll(writes, write => write.PersistenceId == id))
-            throw new NotSupportedException($"A batch of '{id}' contains events of another persistence id. Send them separately.");
+            throw new NotSupportedException($"A batch of '{id}' contains events of another persistence ID. Send them separately.");
         SchedulingContext.Ambient?.Note($"persists '{id}' up to event {writes[^1].HighestSequenceNr}");
         var highest = Gaps.TakeStoredBefore(id, writerGuid, writes[0].LowestSequenceNr);
 

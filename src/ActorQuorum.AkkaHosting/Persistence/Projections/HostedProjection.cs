@@ -96,7 +96,7 @@ internal sealed class HostedProjection(
     {
         var plugin = $"{PluginSettings.QuerySection}.{options.Journal}";
         if (!system.Settings.Config.HasPath(plugin))
-            throw new InvalidOperationException($"'{name}' has no journal '{options.Journal}': call WithQuorumPersistence().");
+            throw new InvalidOperationException($"Projection '{name}' has no journal '{options.Journal}': call WithQuorumPersistence().");
         var journal = system.ReadJournalFor<QuorumReadJournal>(plugin);
         if (options.SkipUnreadable is { } skips) journal = journal.SkipUnreadable(skips);
         var store = options.Store ?? QuorumSetup.GetStore(system);

@@ -3,32 +3,35 @@ using Akka.Persistence.Query;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>The next events of one worker of a projection.</summary>
+/// <summary>The events that a projection's handler receives in one call, with the transaction that commits their offset.</summary>
 public sealed class ProjectionBatch
 {
     internal ProjectionBatch()
     {
     }
 
-    /// <summary>At least one event. Those of a persistence id are in their order.</summary>
+    /// <summary>The events, of which there is at least one. The events of each persistence ID are in order.</summary>
     public IReadOnlyList<EventEnvelope> Events { get; internal init; } = [];
 
     /// <summary>
-    /// Is committed with the offset after the handler returns, so its writes happen exactly once. If one of your conditions is false, the
-    /// handler gets the same events again. It gets them in smaller batches if it reads or writes a key that this transaction already
-    /// writes, or has over 127 conditions or writes. One event must not write a key twice.
+    /// The transaction that is committed together with the offset after the handler returns, so that its writes happen exactly once.
     /// </summary>
+    /// <remarks>
+    /// If one of your conditions is false, the handler receives the same events again. It receives them in smaller batches if it reads or
+    /// writes a key that this transaction already writes, or adds more than 127 conditions or writes. Reads never see the transaction's
+    /// writes, and the handling of one stored event must not write a key twice.
+    /// </remarks>
     public StoreTransaction Transaction { get; internal init; } = null!;
 
-    /// <summary>The store that has the offsets, and that commits <see cref="Transaction"/>.</summary>
+    /// <summary>The store that holds the offsets, and that commits <see cref="Transaction"/>.</summary>
     public QuorumStore Store { get; internal init; } = null!;
 
-    /// <summary>The program's services. Each batch has its own scope.</summary>
+    /// <summary>The application's services. Each batch has its own dependency injection scope.</summary>
     public IServiceProvider Services { get; internal init; } = null!;
 
-    /// <summary>The slices of this worker. They change with the number of workers.</summary>
+    /// <summary>The slices (groups of persistence IDs) of this worker. They change with the number of workers.</summary>
     public SliceRange Slices { get; internal init; } = SliceRange.All;
 
-    /// <summary>Is cancelled when the worker has lost its slices, or 20 seconds after it was asked to move or to stop.</summary>
+    /// <summary>Cancelled when the worker has lost its slices, or 20 seconds after it was asked to move or to stop.</summary>
     public CancellationToken CancellationToken { get; internal init; }
 }

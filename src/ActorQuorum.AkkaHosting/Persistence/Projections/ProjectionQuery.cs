@@ -1,6 +1,6 @@
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Chooses the events of a projection.</summary>
+/// <summary>Selects the events that a projection receives.</summary>
 public sealed class ProjectionQuery
 {
     private ProjectionQuery(string? tag) => Tag = tag;
@@ -10,7 +10,7 @@ public sealed class ProjectionQuery
 
     internal string? Tag { get; }
 
-    /// <summary>Chooses the events that have a tag.</summary>
+    /// <summary>Selects the events that have the given tag.</summary>
     /// <param name="tag">The tag.</param>
     /// <returns>The query.</returns>
     public static ProjectionQuery ByTag(string tag) => new(tag ?? throw new ArgumentNullException(nameof(tag)));

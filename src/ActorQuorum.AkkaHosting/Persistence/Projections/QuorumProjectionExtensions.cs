@@ -13,12 +13,13 @@ public static class QuorumProjectionExtensions
     private static readonly ConditionalWeakTable<AkkaConfigurationBuilder, HashSet<string>> s_names = [];
 
     /// <summary>
-    /// Gives each event of a query to a handler, at least once. The processes that make this call share the work. The projection stores its
-    /// offsets, repeats a batch after an error, and reports its lag. Also call <c>WithQuorumPersistence</c>.
+    /// Adds a projection, which builds a read model by passing each event of a query to a handler at least once. All replicas that make
+    /// this call share the work. The projection stores its offsets, retries a batch after an error, and registers the health check
+    /// <c>quorum-projection-NAME</c>. You must also call <c>WithQuorumPersistence</c>.
     /// </summary>
     /// <param name="builder">The builder.</param>
     /// <param name="name">1 to 64 letters, digits, dots, hyphens and underscores. A new name begins with the first event.</param>
-    /// <param name="query">The events.</param>
+    /// <param name="query">The events that the handler receives.</param>
     /// <param name="handle">Handles a batch. Its writes to <see cref="ProjectionBatch.Transaction"/> happen exactly once.</param>
     /// <param name="configure">A callback that changes the settings, or null.</param>
     /// <returns>The same builder.</returns>
@@ -32,7 +33,7 @@ public static class QuorumProjectionExtensions
         ArgumentNullException.ThrowIfNull(query);
         ArgumentNullException.ThrowIfNull(handle);
         if (!PersistenceKeys.IsName(name))
-            throw new ArgumentException($"'{name}' is not a name for a projection: {PersistenceKeys.NameRule}.", nameof(name));
+            throw new ArgumentException($"'{name}' is not a valid projection name: {PersistenceKeys.NameRule}.", nameof(name));
         var options = new QuorumProjectionOptions();
         configure?.Invoke(options);
         if (options.FindProblem() is { } problem) throw new ArgumentException($"The projection '{name}': {problem}.", nameof(configure));

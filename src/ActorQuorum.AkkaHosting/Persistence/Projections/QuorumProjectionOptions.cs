@@ -11,7 +11,7 @@ public sealed class QuorumProjectionOptions
     /// <summary>How many workers share the slices, from 1 to 1,024. The default is 1. You can change it at any time.</summary>
     public int Workers { get; set; } = 1;
 
-    /// <summary>The most stored events in a batch, from 1 to 10,000. The default is 32. A worker never waits to fill a batch.</summary>
+    /// <summary>The maximum number of stored events in a batch, from 1 to 10,000 (default 32). A worker never waits to fill one.</summary>
     public int BatchSize { get; set; } = 32;
 
     /// <summary>The <see cref="QuorumPersistenceOptions.Identifier"/> of the journal.</summary>
@@ -20,25 +20,26 @@ public sealed class QuorumProjectionOptions
     /// <summary>The store for the offsets and for the handler's transaction. Null uses the one from <c>WithQuorum</c>.</summary>
     public QuorumStore? Store { get; set; }
 
-    /// <summary>The health check fails while a worker of this process is further behind. The default is one minute.</summary>
+    /// <summary>The lag of this replica's workers above which the health check is unhealthy. The default is one minute.</summary>
     public TimeSpan MaxLag { get; set; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The size of the deleted events that each cluster keeps until the projection has handled them, up to 1 GiB. The default is 64 MiB.
-    /// Beyond it, the projection misses events, and its health check fails.
+    /// How many bytes of deleted events each cluster retains until the projection has handled them, up to 1 GiB. The default is 64 MiB.
+    /// When the limit is exceeded, the projection misses deleted events, and its health check is unhealthy.
     /// </summary>
     public long MaxKeptBytes { get; set; } = ProjectionPlan.DefaultMaxKeptBytes;
 
-    /// <summary>The longest pause after an error, from 200 ms to an hour. The default is 30 seconds.</summary>
+    /// <summary>The maximum delay before a failed batch is retried, from 200 ms to an hour. The default is 30 seconds.</summary>
     public TimeSpan MaxBackoff { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Whether the projection goes on after a restore. That is right if its whole view is in <see cref="ProjectionBatch.Transaction"/>, and
-    /// in the journal's only cluster. Any other view keeps the effects of lost events. By default, it stops, and its health check says so.
+    /// Whether the projection continues after a restore. Set this only if the whole read model is written through
+    /// <see cref="ProjectionBatch.Transaction"/> to the journal's only cluster, because any other read model keeps the effects of lost
+    /// events. By default, the projection stops, and its health check is unhealthy until an operator resumes it.
     /// </summary>
     public bool ContinuesAfterRestore { get; set; }
 
-    /// <summary>Gets each event that cannot be read, and returns true to continue without it. By default, the projection waits.</summary>
+    /// <summary>Is called for each unreadable event, and returns true to skip it. By default, the projection keeps retrying.</summary>
     public Func<UnreadableEventException, bool>? SkipUnreadable { get; set; }
 
     internal string? FindProblem()

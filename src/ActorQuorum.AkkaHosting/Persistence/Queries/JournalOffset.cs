@@ -4,8 +4,8 @@ using Akka.Persistence.Query;
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>
-/// The offset of a query over several clusters, or over some slices. To store any offset of this journal, call <c>ToString</c>, and read
-/// it with <see cref="Parse"/>.
+/// The offset of a query that spans several clusters, or that is limited to some slices. To store any offset of this journal, whatever
+/// its type, call <c>ToString</c>, and read the text back with <see cref="Parse"/>.
 /// </summary>
 #pragma warning disable CA1036 // Akka's offsets have no operators.
 public sealed class JournalOffset : Offset
@@ -13,7 +13,7 @@ public sealed class JournalOffset : Offset
 {
     /// <summary>Creates an offset from its text. Serializers use this constructor.</summary>
     /// <param name="text">The text.</param>
-    /// <exception cref="FormatException">The text is no offset.</exception>
+    /// <exception cref="FormatException">The text is not an offset of an ActorQuorum journal.</exception>
     public JournalOffset(string text)
         : this(ParsePosition(text))
     {
@@ -26,10 +26,10 @@ public sealed class JournalOffset : Offset
 
     internal JournalPosition Position { get; }
 
-    /// <summary>Reads the text of any offset that a query of this journal has returned, also from the time of one cluster.</summary>
-    /// <param name="text">The text. Null or an empty text gives the start.</param>
+    /// <summary>Parses any offset that a query of this journal has returned, including the plain numbers of a single cluster.</summary>
+    /// <param name="text">The text. Null or an empty string means the start of the journal.</param>
     /// <returns>The offset for a query.</returns>
-    /// <exception cref="FormatException">The text is no offset.</exception>
+    /// <exception cref="FormatException">The text is not an offset of an ActorQuorum journal.</exception>
     public static Offset Parse(string? text)
     {
         if (string.IsNullOrWhiteSpace(text)) return NoOffset();
@@ -37,7 +37,7 @@ public sealed class JournalOffset : Offset
         return text.Contains(':', StringComparison.Ordinal) ? new JournalOffset(position) : Sequence(position.GetOffset(0));
     }
 
-    /// <summary>Compares two offsets of one query. An offset from the time of one cluster can be the other.</summary>
+    /// <summary>Compares two offsets of one query. The other offset can be a <c>Sequence</c> from before the journal grew.</summary>
     /// <param name="other">The other offset.</param>
     /// <returns>A positive number if this offset is later, 0 for the same event, and otherwise a negative number.</returns>
     public override int CompareTo(Offset? other)

@@ -15,15 +15,15 @@ namespace ActorQuorum.AkkaHosting;
 /// <summary>Queries the journal. Get it with <c>system.ReadJournalFor&lt;QuorumReadJournal&gt;(QuorumReadJournal.Identifier)</c>.</summary>
 /// <remarks>
 /// A current query returns what was stored when it began, and fails if the cluster has no quorum. A live query waits for new events,
-/// and for the quorum. Offsets rise in the order in which the events were stored, but they are not consecutive. A query from an
+/// and outlasts a loss of quorum. Offsets increase in the order in which the events were stored, but with gaps. A query from an
 /// offset that this journal has not issued fails with an <see cref="UnknownOffsetException"/>. With several clusters, each offset is a
-/// <see cref="JournalOffset"/>, and only the events of one persistence id have an order.
+/// <see cref="JournalOffset"/>, and only the events of one persistence ID are ordered.
 /// </remarks>
 public sealed class QuorumReadJournal
     : IPersistenceIdsQuery, ICurrentPersistenceIdsQuery, IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery,
         IEventsByTagQuery, ICurrentEventsByTagQuery, IAllEventsQuery, ICurrentAllEventsQuery
 {
-    /// <summary>The id of the default query plugin.</summary>
+    /// <summary>The plugin ID of the default read journal.</summary>
     public const string Identifier = $"{PluginSettings.QuerySection}.{PluginSettings.DefaultIdentifier}";
 
     private readonly ExtendedActorSystem _system;
@@ -45,8 +45,8 @@ public sealed class QuorumReadJournal
 
     internal JournalRouter Router => _live.Router;
 
-    /// <summary>Returns a read journal whose queries can leave out events that cannot be read.</summary>
-    /// <param name="skips">Gets each such event, and returns true to continue without it.</param>
+    /// <summary>Returns a read journal whose queries can skip events that cannot be read.</summary>
+    /// <param name="skips">Is called for each unreadable event. It returns true to skip the event, or false to fail the stream.</param>
     /// <returns>A copy of this read journal.</returns>
     public QuorumReadJournal SkipUnreadable(Func<UnreadableEventException, bool> skips)
     {
@@ -55,8 +55,8 @@ public sealed class QuorumReadJournal
         return copy;
     }
 
-    /// <summary>Returns a read journal for some slices, so that several workers can share a projection.</summary>
-    /// <param name="slices">The slices. They limit all queries except those for one persistence id.</param>
+    /// <summary>Returns a read journal that is limited to some slices, so that several workers can share a query.</summary>
+    /// <param name="slices">The slices. They limit all queries except those for one persistence ID.</param>
     /// <returns>A copy of this read journal. Unless it has all slices, its offsets are of the type <see cref="JournalOffset"/>.</returns>
     public QuorumReadJournal ForSlices(SliceRange slices)
     {
@@ -67,15 +67,15 @@ public sealed class QuorumReadJournal
         return copy;
     }
 
-    /// <summary>Returns each persistence id that has ever stored an event, and then each new one.</summary>
+    /// <summary>Returns each persistence ID that has ever stored an event, and then each new one.</summary>
     /// <returns>The stream.</returns>
     public Source<string, NotUsed> PersistenceIds() => ToSource(() => _live.PersistenceIdsAsync());
 
-    /// <summary>Returns each persistence id that has ever stored an event.</summary>
+    /// <summary>Returns each persistence ID that has ever stored an event.</summary>
     /// <returns>The stream.</returns>
     public Source<string, NotUsed> CurrentPersistenceIds() => ToSource(() => _current.PersistenceIdsAsync());
 
-    /// <summary>Returns the stored and the new events of a persistence id, with their sequence numbers as offsets.</summary>
+    /// <summary>Returns the stored and the new events of a persistence ID, with their sequence numbers as offsets.</summary>
     /// <param name="persistenceId">The persistence id.</param>
     /// <param name="fromSequenceNr">The lowest sequence number to return.</param>
     /// <param name="toSequenceNr">The highest sequence number to return.</param>
@@ -83,7 +83,7 @@ public sealed class QuorumReadJournal
     public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
         ByPersistenceId(_live, persistenceId, fromSequenceNr, toSequenceNr);
 
-    /// <summary>Returns the stored events of a persistence id, with their sequence numbers as offsets.</summary>
+    /// <summary>Returns the stored events of a persistence ID, with their sequence numbers as offsets.</summary>
     /// <param name="persistenceId">The persistence id.</param>
     /// <param name="fromSequenceNr">The lowest sequence number to return.</param>
     /// <param name="toSequenceNr">The highest sequence number to return.</param>
@@ -93,25 +93,25 @@ public sealed class QuorumReadJournal
 
     /// <summary>Returns the stored and the new events that have a tag.</summary>
     /// <param name="tag">The tag.</param>
-    /// <param name="offset">None, the offset of the last handled event, a count from the end, or a time.</param>
+    /// <param name="offset">The offset of the last handled event, <c>NoOffset</c>, <c>FromEnd</c>, or a <c>TimeBasedUuid</c>.</param>
     /// <returns>The stream.</returns>
     public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset? offset) =>
         ByTag(_live, tag ?? throw new ArgumentNullException(nameof(tag)), offset);
 
     /// <summary>Returns the stored events that have a tag.</summary>
     /// <param name="tag">The tag.</param>
-    /// <param name="offset">None, the offset of the last handled event, a count from the end, or a time.</param>
+    /// <param name="offset">The offset of the last handled event, <c>NoOffset</c>, <c>FromEnd</c>, or a <c>TimeBasedUuid</c>.</param>
     /// <returns>The stream.</returns>
     public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset? offset) =>
         ByTag(_current, tag ?? throw new ArgumentNullException(nameof(tag)), offset);
 
     /// <summary>Returns all stored and new events.</summary>
-    /// <param name="offset">None, the offset of the last handled event, a count from the end, or a time.</param>
+    /// <param name="offset">The offset of the last handled event, <c>NoOffset</c>, <c>FromEnd</c>, or a <c>TimeBasedUuid</c>.</param>
     /// <returns>The stream.</returns>
     public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset) => ByTag(_live, null, offset);
 
     /// <summary>Returns all stored events.</summary>
-    /// <param name="offset">None, the offset of the last handled event, a count from the end, or a time.</param>
+    /// <param name="offset">The offset of the last handled event, <c>NoOffset</c>, <c>FromEnd</c>, or a <c>TimeBasedUuid</c>.</param>
     /// <returns>The stream.</returns>
     public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset? offset) => ByTag(_current, null, offset);
 

@@ -15,9 +15,10 @@ internal static class JournalBackupCommands
 {
     public static DocumentedCommand BuildBackup()
     {
-        var folder = new Argument<string>("folder") { Description = "The new folder. It must not exist yet." };
+        var folder = new Argument<string>("folder") { Description = "The folder to create. It must not exist yet." };
         var command = new DocumentedCommand(
-            "backup", "Saves and verifies a backup of each cluster of the journal, while the actors run.", "aq journal backup monday")
+            "backup", "Backs up every cluster of the journal into a folder. Each backup is verified, and the actors can keep running.",
+            "aq journal backup monday")
         {
             folder,
         };
@@ -34,18 +35,20 @@ internal static class JournalBackupCommands
                 + "If the nodes share that file, write CLUSTER/NODE=FILE.",
             Arity = ArgumentArity.OneOrMore,
         };
-        var isCopy = new Option<bool>("--copy") { Description = "Refuse all addresses of the original, as a drill should." };
+        var isCopy = new Option<bool>("--copy") { Description = "Restore a copy for a drill: reject the original's addresses." };
         var clusters = new ClusterOptions();
         clusters.Clusters.Description = "The new endpoints of a cluster. You can repeat this option.";
         var command = new DocumentedCommand(
-            "restore", "Creates the data directories of a journal's clusters from a backup. They form a journal of their own.",
+            "restore",
+            "Restores the clusters of a journal from a backup folder. It creates a data directory for each cluster, and the restored "
+            + "clusters form a new journal that is separate from the original.",
             "aq journal restore monday first=first.conf second=second.conf --copy",
             "aq journal restore monday second/n1=second.conf --cluster first=10.1.0.1:2391 --cluster second=10.1.1.1:2391")
         {
             Details =
             [
-                "With all clusters in one command, their endpoints come from the configurations. Otherwise they are the recorded ones, "
-                + "and each machine needs the same --cluster options to change them.",
+                "If you restore all clusters in one command, their endpoints are taken from the configuration files. Otherwise the "
+                + "endpoints recorded in the backup are used; to change them, pass the same --cluster options on every machine.",
             ],
         };
         foreach (var argument in (Argument[])[folder, nodes]) command.Add(argument);
@@ -79,11 +82,11 @@ internal static class JournalBackupCommands
 
             foreach (var (connection, view) in connections.Zip(views))
                 if (await connection.Router.RequireAllAsync(CancellationToken.None) != view)
-                    throw Fail($"the journal's clusters have changed meanwhile. Delete {folder}, and run the command again");
+                    throw Fail($"the journal's clusters changed during the backup. Delete {folder}, and run the command again");
             var unchanged = (await FindOthersAsync(journal.Connection, views[0], index.KeyPrefixes)).Intersect(others).ToList();
             index.KeyPrefixes.AddRange(unchanged.Where(other => other.Version is not null).Select(other => other.Prefix));
             foreach (var prefix in others.Select(other => other.Prefix).Except(index.KeyPrefixes))
-                ErrorLine.Write($"The journal '{prefix}' also has other clusters, or is changing. It needs a backup of its own.");
+                ErrorLine.Write($"The journal '{prefix}' also has other clusters, or is changing. Back it up separately.");
             index.Write(folder);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -142,8 +145,8 @@ internal static class JournalBackupCommands
         }
 
         foreach (var (name, list) in endpoints)
-            Console.WriteLine($"Programs will look for {name} at {(list.Length > 0 ? list : "no address")}.");
-        Console.WriteLine("Start each node, and add the other members with `aq member add`. Then start the programs.");
+            Console.WriteLine($"Applications will look for {name} at {(list.Length > 0 ? list : "no address")}.");
+        Console.WriteLine("Start each node, and add the other members with `aq member add`. Then start the application.");
         return ExitCode.Ok;
 
         string ChooseEndpoints(string name, string recorded)
@@ -174,12 +177,12 @@ internal static class JournalBackupCommands
             if (isCopy && Split(list).Intersect(original).FirstOrDefault() is { } shared)
             {
                 throw Refuse(
-                    $"programs would look for the copy of cluster '{name}' at the original's {shared}. "
+                    $"applications would look for the copy of cluster '{name}' at the original's {shared}. "
                     + "Give the configurations of all clusters, or pass --cluster NAME=ENDPOINTS for each");
             }
 
             if (own.Count > 0 && list.Length > 0 && !own.Intersect(Split(list)).Any())
-                ErrorLine.Write($"Programs will look for '{name}' at {list}, but its nodes are at {string.Join(',', own)}. Check that.");
+                ErrorLine.Write($"Applications will look for '{name}' at {list}, but its nodes are at {string.Join(',', own)}.");
         }
 
         static IEnumerable<string> Split(string list) => list.Split(',', StringSplitOptions.RemoveEmptyEntries)

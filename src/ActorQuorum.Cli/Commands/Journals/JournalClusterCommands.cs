@@ -17,9 +17,9 @@ internal static class JournalClusterCommands
 
     public static DocumentedCommand BuildClusters()
     {
-        var id = new Argument<string?>("id") { Description = "Show the clusters of this persistence id.", Arity = ArgumentArity.ZeroOrOne };
+        var id = new Argument<string?>("id") { Description = "Show the clusters of this persistence ID.", Arity = ArgumentArity.ZeroOrOne };
         var command = new DocumentedCommand(
-            "clusters", "Lists the clusters of the journal with their slices. Exits with 1 if one cannot serve.",
+            "clusters", "Lists the journal's clusters and their slices. Exits with 1 if a cluster cannot serve the journal.",
             "aq journal clusters", "aq journal clusters alice") { id };
         return new JournalOptions(OutputFormat.Table) { IsTolerant = true }.Attach(command, async (parsed, journal) =>
         {
@@ -42,17 +42,21 @@ internal static class JournalClusterCommands
     public static DocumentedCommand BuildGrow()
     {
         var name = new Argument<string>("name") { Description = "A name for the new cluster." };
-        var endpoints = new Argument<string>("endpoints") { Description = "Its client addresses, as the programs reach them." };
+        var endpoints = new Argument<string>("endpoints") { Description = "Its client addresses, as the application reaches them." };
         var relieves = new Option<string?>("--relieve")
         {
             Description = "Take all slices of this cluster, for example because it is full [default: some slices of each].",
             HelpName = "NAME",
         };
         var command = new DocumentedCommand(
-            "grow", "Adds a running cluster to the journal, while the actors run. After an interruption, run it again.",
+            "grow", "Adds a running cluster to the journal. The actors can keep running. If the command is interrupted, run it again.",
             "aq journal grow second 10.0.1.1:2391,10.0.1.2:2391,10.0.1.3:2391", "aq journal grow third 10.0.2.1:2391 --relieve first")
         {
-            Details = ["Stored events stay where they are. From now on, all programs need version 0.10, and queries return other offsets."],
+            Details =
+            [
+                "No stored event is moved. Afterwards, queries return offsets as text, with one position for each cluster, and every "
+                + "application needs version 0.10 or later.",
+            ],
         };
         command.Add(name);
         command.Add(endpoints);
@@ -74,10 +78,11 @@ internal static class JournalClusterCommands
             if (relieved is not null && !clusters.Exists(cluster => cluster.Name == relieved && cluster.Slices == 0))
             {
                 var added = parsed.GetRequiredValue(name);
-                throw new CommandFailedException(ExitCode.Failed, $"'{added}' was added before, so --relieve has no effect. Add another.");
+                throw new CommandFailedException(
+                    ExitCode.Failed, $"'{added}' was added before, so --relieve has no effect. Add another cluster.");
             }
 
-            ErrorLine.Write("Back up every cluster now. An earlier backup does not know the new one.");
+            ErrorLine.Write("Back up every cluster now, because earlier backups do not include the new cluster.");
         });
 
         string[] List(ParseResult parsed) => ClusterOptions.ParseEndpoints("the new cluster", parsed.GetRequiredValue(endpoints));
@@ -89,7 +94,7 @@ internal static class JournalClusterCommands
         var endpoints = new Argument<string?>("endpoints") { Description = "Its new client addresses.", Arity = ArgumentArity.ZeroOrOne };
         var confirmation = new Confirmation();
         var command = new DocumentedCommand(
-            "accept", "Lets a restored or replaced cluster serve the journal again, or records its new endpoints.",
+            "accept", "Lets a restored or replaced cluster serve the journal again. It also records the new endpoints of a moved cluster.",
             "aq journal accept second", "aq journal accept second 10.0.3.1:2391 --yes") { name, endpoints, confirmation.Option };
         var options = new JournalOptions(OutputFormat.Table)
         {
@@ -99,7 +104,7 @@ internal static class JournalClusterCommands
         {
             confirmation.Require(
                 parsed, $"The journal will continue without the events that cluster '{parsed.GetRequiredValue(name)}' has lost. "
-                + "If that cluster replaces another one, the other must have stopped for good.");
+                + "If that cluster is a replacement, the former cluster must be stopped permanently.");
             var recorded = List(parsed) is { } list ? string.Join(',', list) : null;
             await new JournalGrowth(journal.Router).AcceptAsync(parsed.GetRequiredValue(name), recorded, CancellationToken.None);
             var clusters = await JournalSurvey.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);
@@ -130,7 +135,7 @@ internal static class JournalClusterCommands
         }
         catch (QuorumException)
         {
-            var warning = $"Cluster '{name}' needs a login or certificates. The actors of a program without ConfigureClient will fail.";
+            var warning = $"Cluster '{name}' needs a login or certificates. Without ConfigureClient, an application's actors will fail.";
             ErrorLine.Write($"{warning} Press Ctrl-C within {s_warningTime.TotalSeconds} s to stop.");
             await Task.Delay(s_warningTime);
         }

@@ -16,7 +16,7 @@ namespace ActorQuorum.Cli.Commands.Journals;
 internal static class JournalCommand
 {
     public static Command Build() => new DocumentedCommand(
-        "journal", "Shows, erases, imports and backs up the events of Akka.Persistence, and adds clusters for them.",
+        "journal", "Inspects and manages the Akka.Persistence journal. Its commands also cover projections, backups and extra clusters.",
         "aq journal list", "aq journal show alice", "aq journal sizes")
     {
         BuildList(), BuildShow(), BuildSizes(), BuildExport(), JournalRepairCommands.BuildImport(), JournalRepairCommands.BuildErase(),
@@ -25,7 +25,7 @@ internal static class JournalCommand
     };
 
     private static DocumentedCommand BuildList() => WithAction(
-        new("list", "Lists the persistence ids that have stored events.", "aq journal list", "aq journal list -o table"),
+        new("list", "Lists the persistence IDs that have stored events.", "aq journal list", "aq journal list -o table"),
         OutputFormat.Simple,
         async (_, journal) =>
         {
@@ -45,7 +45,7 @@ internal static class JournalCommand
     {
         var follow = new Option<bool>("--follow", "-f") { Description = "Keep printing new events, until Ctrl-C." };
         var command = new DocumentedCommand(
-            "show", "Prints the events of a persistence id, of a tag, or of the whole journal.",
+            "show", "Prints the events of a persistence ID, a tag or the whole journal.",
             "aq journal show alice", "aq journal show --tag deposits --last 10 --follow", "aq journal show -o json");
         var selection = new Selection(command);
         command.Add(follow);
@@ -58,13 +58,13 @@ internal static class JournalCommand
 
     private static DocumentedCommand BuildExport()
     {
-        var file = new Argument<string>("file") { Description = "The new file." };
-        var eventsOnly = new Option<bool>("--events-only") { Description = "Leave out the snapshots, and how far events are deleted." };
+        var file = new Argument<string>("file") { Description = "The file to create. It must not exist yet." };
+        var eventsOnly = new Option<bool>("--events-only") { Description = "Export only events, without snapshots or delete markers." };
         var command = new DocumentedCommand(
-            "export", "Writes events and snapshots to a file as JSON lines, with the exact bytes of their payloads.",
+            "export", "Exports events and snapshots to a JSON Lines file. The file contains the exact bytes of each payload.",
             "aq journal export events.jsonl", "aq journal export alice.jsonl alice")
         {
-            Details = ["With --tag, --after or --last, the file has only events."],
+            Details = ["With --tag, --after or --last, the file contains only events."],
         };
         command.Add(file);
         var selection = new Selection(command);
@@ -97,7 +97,7 @@ internal static class JournalCommand
     {
         var id = IdArgument();
         var command = new DocumentedCommand(
-            "sizes", "Adds up the keys and values of a journal or a persistence id. It reads all of them.",
+            "sizes", "Shows how much data a journal or a persistence ID stores. It reads every key and value to add them up.",
             "aq journal sizes", "aq journal sizes alice") { id };
         return WithAction(command, OutputFormat.Table, async (parsed, journal) =>
         {
@@ -119,7 +119,7 @@ internal static class JournalCommand
         });
     }
 
-    private static Argument<string?> IdArgument() => new("id") { Description = "A persistence id.", Arity = ArgumentArity.ZeroOrOne };
+    private static Argument<string?> IdArgument() => new("id") { Description = "A persistence ID.", Arity = ArgumentArity.ZeroOrOne };
 
     private static DocumentedCommand WithAction(DocumentedCommand command, OutputFormat format, Func<ParseResult, Journal, Task> run) =>
         new JournalOptions(format) { NotesEmptyJournal = true }
@@ -142,7 +142,7 @@ internal static class JournalCommand
 
         private readonly Option<string?> _after = new("--after")
         {
-            Description = "Begin after this offset, or after this sequence number of the id.", HelpName = "N",
+            Description = "Begin after this offset or, with a persistence ID, after this sequence number.", HelpName = "N",
         };
 
         public Selection(Command command)
@@ -162,11 +162,11 @@ internal static class JournalCommand
             var (id, tag, start, last) = (parsed.GetValue(_id), parsed.GetValue(_tag), parsed.GetValue(_after), parsed.GetValue(_last));
             long? after = long.TryParse(start, CultureInfo.InvariantCulture, out var number) ? number : null;
             var position = after is null && start is not null ? JournalPosition.Parse(start) : JournalPosition.After(after ?? 0);
-            var mistake = id is not null && tag is not null ? "Pass an id or --tag, but not both."
+            var mistake = id is not null && tag is not null ? "Pass a persistence ID or --tag, but not both."
                 : start is not null && last is not null ? "Pass --after or --last, but not both."
                 : after < 0 || last < 0 ? "--after and --last cannot be negative."
                 : position is null || (id is not null && start is not null && after is null)
-                    ? "--after needs an offset that this command has printed, or a sequence number after an id."
+                    ? "--after needs an offset that this command has printed, or a sequence number if you pass a persistence ID."
                 : null;
             if (mistake is not null) throw new CommandFailedException(ExitCode.Usage, mistake);
             var highest = id is null ? 0 : (await journal.Browser.SummarizeAsync(id)).Highest;
@@ -193,7 +193,7 @@ internal static class JournalCommand
             {
                 ErrorLine.Write(
                     $"The file has only {count} of the events 1 to {highest}, and no snapshots. The others are deleted or lost. "
-                    + "If you erase the id and import this file, its actor recovers without them.");
+                    + "If you erase the persistence ID and import this file, its actor recovers without them.");
             }
 
             return count;

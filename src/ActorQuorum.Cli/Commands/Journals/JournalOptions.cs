@@ -36,12 +36,12 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
 
     private readonly Option<string?> _prefix = new("--key-prefix")
     {
-        Description = $"The journal [default: {PersistenceKeys.DefaultPrefix}].", HelpName = "NAME",
+        Description = $"The key prefix of the journal [default: {PersistenceKeys.DefaultPrefix}].", HelpName = "NAME",
     };
 
     private readonly Option<string?> _snapshotPrefix = new("--snapshot-prefix")
     {
-        Description = "The key prefix of the snapshot store, if it has its own.", HelpName = "NAME",
+        Description = "The key prefix of the snapshot store, if it differs from the journal's.", HelpName = "NAME",
     };
 
     private readonly ClusterOptions _clusters = new();

@@ -12,32 +12,35 @@ namespace ActorQuorum.Cli.Commands.Journals;
 /// <summary><c>journal projections</c>: lists projections, and sets their positions.</summary>
 internal sealed class JournalProjectionCommand
 {
-    private const string DeletedEvents = "Actors have deleted events of this journal. A rebuilt view will lack them.";
+    private const string DeletedEvents = "Actors have deleted events of this journal. A rebuilt read model will lack them.";
 
     private static readonly TimeSpan s_stopPatience = ProjectionPlan.Grace + TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_pollPause = TimeSpan.FromMilliseconds(200);
 
-    private readonly Argument<string?> _name = new("name") { Description = "One projection.", Arity = ArgumentArity.ZeroOrOne };
+    private readonly Argument<string?> _name = new("name") { Description = "The projection's name.", Arity = ArgumentArity.ZeroOrOne };
     private readonly Option<bool> _stop = new("--stop") { Description = "Stop its workers, and wait for their last batches." };
-    private readonly Option<bool> _rebuild = new("--rebuild") { Description = "Begin again with the first event. It must have stopped." };
-    private readonly Option<bool> _continue = new("--continue") { Description = "Go on from its position, and accept its view as it is." };
-    private readonly Option<bool> _remove = new("--remove") { Description = "Keep no more deleted events for it." };
+    private readonly Option<bool> _rebuild = new("--rebuild") { Description = "Restart from the first event. Run --stop first." };
+    private readonly Option<bool> _continue = new("--continue") { Description = "Resume at its offset, and keep its read model as is." };
+    private readonly Option<bool> _remove = new("--remove") { Description = "Stop it, and free the deleted events retained for it." };
     private readonly Confirmation _confirmation = new();
 
     private readonly Option<string?> _from = new("--from")
     {
-        Description = "Go on after this offset, or with 'end' after all events. The projection can be new.", HelpName = "OFFSET",
+        Description = "Resume after this offset, or with 'end' after the last event. This also works before the projection's first start.",
+        HelpName = "OFFSET",
     };
 
     private readonly Option<string?> _skip = new("--skip")
     {
-        Description = "Leave out one event, given by its persistence id and sequence number.", HelpName = "ID:NUMBER",
+        Description = "Skip one event, given by its persistence ID and sequence number.", HelpName = "ID:NUMBER",
     };
 
     public DocumentedCommand Build()
     {
         var command = new DocumentedCommand(
-            "projections", "Lists the projections with their lag and error, or sets the position of one. The programs can keep running.",
+            "projections",
+            "Lists projections, or stops, rebuilds or resumes one. The list shows each projection's lag and latest error. "
+            + "The application can keep running during any of these actions.",
             "aq journal projections", "aq journal projections deposits --stop", "aq journal projections deposits --rebuild",
             "aq journal projections deposits --skip alice:7")
         {
@@ -57,8 +60,8 @@ internal sealed class JournalProjectionCommand
             {
                 throw new CommandFailedException(
                     ExitCode.OutcomeUnknown,
-                    "the stop is stored, but no program has confirmed it. If none runs, go on. Otherwise a handler hangs, or a program "
-                    + "is older than version 0.12: stop that program.");
+                    "the stop request is stored, but no replica has confirmed it. If no replica is running, you can continue. "
+                    + "Otherwise a handler hangs, or a replica is older than version 0.12: stop that replica.");
             }
 
             await Task.Delay(s_pollPause);
@@ -81,7 +84,7 @@ internal sealed class JournalProjectionCommand
             var unknown = $"journal '{journal.Router.Keys.Prefix}' has no projection '{name}'.";
             if (parsed.GetValue(_from) is null)
                 throw new CommandFailedException(ExitCode.Failed, $"the {unknown} Check the name, and --key-prefix.");
-            ErrorLine.Write($"The {unknown} The position is for a program that adds it.");
+            ErrorLine.Write($"The {unknown} The offset will apply when an application adds this projection.");
         }
 
         if (actions > 0) await ActAsync(parsed, admin, new(name!, journal.Router.Keys.Prefix));
@@ -108,10 +111,10 @@ internal sealed class JournalProjectionCommand
         {
             var colon = skipped.LastIndexOf(':');
             if (colon < 0 || !long.TryParse(skipped[(colon + 1)..], CultureInfo.InvariantCulture, out var sequenceNr))
-                throw Misuse("--skip needs a persistence id and a sequence number, such as alice:7.");
-            _confirmation.Require(parsed, $"The view of '{name}' will lack this event.");
+                throw Misuse("--skip needs a persistence ID and a sequence number, such as alice:7.");
+            _confirmation.Require(parsed, $"The read model of '{name}' will lack this event.");
             await admin.SkipAsync(name, skipped[..colon], sequenceNr, default);
-            ErrorLine.Write("The projection leaves the event out at its next attempt.");
+            ErrorLine.Write("The projection will skip the event at its next retry.");
         }
         else
         {
@@ -123,7 +126,8 @@ internal sealed class JournalProjectionCommand
     {
         if (parsed.GetValue(_continue))
         {
-            _confirmation.Require(parsed, "The view stays as it is, with any lost or missing events. It also gets all imported ones.");
+            _confirmation.Require(
+                parsed, "The read model stays as it is, even if it contains lost events or lacks some. It also gets all imported events.");
             return null;
         }
 
@@ -136,13 +140,13 @@ internal sealed class JournalProjectionCommand
         if (text != "end" && (await admin.ReadAsync(projection.Name, default)).Any(stored => stored.MayBeWorking))
         {
             throw new CommandFailedException(
-                ExitCode.Failed, $"the projection may be running. Run `{projection.Command} --stop`, prepare its view, and try again.");
+                ExitCode.Failed, $"the projection may be running. Run `{projection.Command} --stop`, prepare its read model, and retry.");
         }
 
         if (text != "end" && await admin.HasDeletedEventsAsync(default)) ErrorLine.Write(DeletedEvents);
         _confirmation.Require(parsed, position == JournalPosition.Start
-            ? "The handler gets all stored events again. Empty the view now, unless it ignores repeated events."
-            : "The view must have exactly the events up to this offset.");
+            ? "The handler will receive all stored events again. Empty the read model now, unless the handler is idempotent."
+            : "The read model must contain exactly the events up to this offset.");
         return position;
     }
 }

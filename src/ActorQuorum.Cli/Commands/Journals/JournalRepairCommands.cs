@@ -12,26 +12,28 @@ internal static class JournalRepairCommands
 {
     public static DocumentedCommand BuildErase()
     {
-        var id = new Argument<string>("id") { Description = "The persistence id. A running actor of it can store no more." };
+        var id = new Argument<string>("id") { Description = "The persistence ID. Stop its actor first." };
         var waits = new Option<bool>("--wait")
         {
-            Description = "Wait until the bytes have left the files of every member. Each member rewrites all its files for that.",
+            Description = "Wait until the data is physically removed from every member. This makes each member rewrite all its files.",
         };
         var exported = new Option<string>("--exported")
         {
-            Description = "For a repair: the id's export, before any edit. Nothing is erased if the id has data that it lacks.",
+            Description = "For a repair: the unedited export of the ID. Nothing is erased if the ID has data that this file lacks.",
             HelpName = "file",
         };
         var confirmation = new Confirmation();
         var command = new DocumentedCommand(
-            "erase", "Removes a persistence id with its events, snapshots and index entries. After an interruption, run it again.",
+            "erase",
+            "Permanently removes a persistence ID and all its data. That includes its events, snapshots and index entries. "
+            + "If the command is interrupted, run it again.",
             "aq journal erase alice", "aq journal erase alice --wait --yes") { id, waits, exported, confirmation.Option };
         var options = new JournalOptions(OutputFormat.Simple) { RefusesEmptyJournal = true, HasSnapshots = true };
         return options.Attach(command, async (parsed, journal) =>
         {
             var persistenceId = parsed.GetRequiredValue(id);
             await ProjectionOutput.WarnOfCopiesAsync(journal.Router, persistenceId);
-            confirmation.Require(parsed, $"This removes all events and snapshots of '{EventOutput.Name(persistenceId)}' for good.");
+            confirmation.Require(parsed, $"This permanently removes all events and snapshots of '{EventOutput.Name(persistenceId)}'.");
             if (parsed.GetValue(exported) is { } path) await RequireExportedAsync(journal, persistenceId, path);
             var eraser = new IdEraser(journal.Router, persistenceId)
             {
@@ -42,7 +44,7 @@ internal static class JournalRepairCommands
             var erased = await eraser.EraseAsync(parsed.GetValue(waits), CancellationToken.None);
             JournalOutput.Print(persistenceId, erased, journal.Format);
             if (erased.Snapshots == 0)
-                ErrorLine.Write("The id had no snapshots here. If another plugin stores them, delete them there too.");
+                ErrorLine.Write("The persistence ID had no snapshots here. If another plugin stores them, delete them there too.");
         });
     }
 
@@ -50,7 +52,9 @@ internal static class JournalRepairCommands
     {
         var file = new Argument<string>("file") { Description = "A file from `aq journal export`." };
         var command = new DocumentedCommand(
-            "import", "Stores what the journal lacks of an export. The events get new offsets. After an interruption, run it again.",
+            "import",
+            "Imports events and snapshots from an export file. Events that the journal already has are skipped, and the others get "
+            + "new offsets. If the command is interrupted, run it again.",
             "aq journal import events.jsonl", "aq journal import events.jsonl --key-prefix copy") { file };
         return new JournalOptions(OutputFormat.Simple) { HasSnapshots = true }.Attach(command, async (parsed, journal) =>
         {
@@ -58,19 +62,19 @@ internal static class JournalRepairCommands
             if (import.EditedIds.FirstOrDefault() is { } edited)
             {
                 ErrorLine.Write(
-                    $"Ids with edited events: {import.EditedIds.Count()}, such as '{EventOutput.Name(edited)}'. A snapshot would hide the "
-                    + "edits, so such an id gets only the one that replaces its deleted events. "
-                    + "That one still hides edits up to its number.");
+                    $"IDs with edited events: {import.EditedIds.Count()}, such as '{EventOutput.Name(edited)}'. A snapshot would hide the "
+                    + "edits, so their snapshots were not imported, except a snapshot that replaces deleted events. "
+                    + "That snapshot still hides the edits up to its sequence number.");
             }
 
             foreach (var name in import.StoppedProjections)
-                ErrorLine.Write($"The projection '{name}' may have had these events, and has stopped. See `aq journal projections`.");
+                ErrorLine.Write($"The projection '{name}' has stopped: it may have handled these events. See `aq journal projections`.");
             foreach (var name in import.IncompleteProjections)
-                ErrorLine.Write($"The projection '{name}' can lack deleted events of these ids. See `aq journal projections`.");
+                ErrorLine.Write($"The projection '{name}' may have missed deleted events of these IDs. See `aq journal projections`.");
             if (import.IncompleteIds.Count > 0)
             {
                 ErrorLine.Write(
-                    $"Ids with missing sequence numbers: {import.IncompleteIds.Count}, such as "
+                    $"IDs with missing sequence numbers: {import.IncompleteIds.Count}, such as "
                     + $"'{EventOutput.Name(import.IncompleteIds[0])}'. An actor needs a snapshot in place of deleted events.");
             }
 
@@ -98,8 +102,8 @@ internal static class JournalRepairCommands
         if (missing is null) return;
         throw new CommandFailedException(
             ExitCode.Usage,
-            $"{path} lacks {missing} of '{EventOutput.Name(persistenceId)}', so nothing was erased. Stop its actor, and export the id to "
-            + "another file. Copy what is new into the file that you will import, and give the unedited one to --exported.");
+            $"{path} lacks {missing} of '{EventOutput.Name(persistenceId)}', so nothing was erased. Stop its actor, and export the ID to "
+            + "another file. Copy the new lines into the file that you will import, and pass the new, unedited export to --exported.");
     }
 
     private static async Task<JournalImport> ImportAsync(OpenJournal journal, string path)

@@ -104,7 +104,7 @@ public sealed class JournalClusterTests : IAsyncLifetime
         foreach (var line in new[] { "user add root:secret", "user grant-role root root", "auth enable" })
             await CliProcess.SucceedAsync([.. line.Split(), "--endpoints", Second.Endpoints]);
 
-        (await RefuseAsync("journal show bob --user root:secret")).ShouldContain("only the journal's map names its endpoints");
+        (await RefuseAsync("journal show bob --user root:secret")).ShouldContain("endpoints come only from the journal's map");
         (await RunAsync("journal show bob --user root:secret --trust-map")).ShouldStartWith("bob #1");
         (await RunAsync($"journal show bob --user root:secret --cluster second={Second.Endpoints}")).ShouldStartWith("bob #1");
 
@@ -132,7 +132,7 @@ public sealed class JournalClusterTests : IAsyncLifetime
         (await FailAsync("{")).ShouldContain("line 2: this is not JSON");
         (await FailAsync(Line("new", 1, "twice"))).ShouldContain("line 2: event 1 of 'new' follows event 1");
         (await FailAsync(Line("ä", 1, "other"))).ShouldContain("differs from the one in the journal");
-        (await FailAsync(Line("ä", 3, "gap"))).ShouldContain("would leave a hole");
+        (await FailAsync(Line("ä", 3, "gap"))).ShouldContain("would leave a gap");
         (await FailAsync(lines[1].Replace("\"n\":1", "\"n\":2"))).ShouldContain("\"payload\" and \"payload_base64\" differ");
         (await RunAsync("journal list")).ShouldNotContain("new");
         if (OperatingSystem.IsLinux()) (await RefuseAsync("journal import /dev/stdin")).ShouldContain("is a pipe");

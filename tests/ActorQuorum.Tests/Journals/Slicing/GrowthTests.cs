@@ -148,7 +148,7 @@ public sealed class GrowthTests
 
         (await FailAsync("used")).ShouldStartWith("cluster 'used' has data with the key prefix 'actorquorum'");
         (await FailAsync("old")).ShouldStartWith("cluster 'old' is below feature level 9");
-        (await FailAsync("a b")).ShouldStartWith("'a b' is not a name");
+        (await FailAsync("a b")).ShouldStartWith("'a b' is not a valid cluster name");
         (await FailAsync("b", relieves: "nobody")).ShouldBe("the journal has no cluster 'nobody', only 'first'");
         _rig["first"].Disk.Store.Revision.ShouldBe(revision);
 

@@ -141,7 +141,7 @@ public sealed class IndependenceTests(ITestOutputHelper output) : ActorsRig
 
         var reads = Enumerable.Range(0, 33).Select(_ => gate.WaitAsync(silence.Task)).ToList();
 
-        (await FailAsync(reads[^1].InTime())).ShouldContain("answered no read");
+        (await FailAsync(reads[^1].InTime())).ShouldContain("not responded to a read");
         reads.Count(read => read.IsCompleted).ShouldBe(1);
     }
 }

@@ -14,7 +14,7 @@ public sealed class OtherLifeTests : ActorsRig
         var recovering = await LoadAndReplaceAsync();
         await new IdDeleter(Connect().Journal, Id, actor: null).DeleteAsync(2, null, default);
 
-        (await FailAsync(IdRecovery.BeginAsync(Connect().Journal, recovering, default))).ShouldContain("made from other events");
+        (await FailAsync(IdRecovery.BeginAsync(Connect().Journal, recovering, default))).ShouldContain("does not match the journal");
     }
 
     [Fact]
@@ -27,7 +27,7 @@ public sealed class OtherLifeTests : ActorsRig
         await ImportAsync(file);
         var recovering = await LoadAndReplaceAsync();
 
-        (await FailAsync(IdRecovery.BeginAsync(Connect().Journal, recovering, default))).ShouldContain("made from other events");
+        (await FailAsync(IdRecovery.BeginAsync(Connect().Journal, recovering, default))).ShouldContain("does not match the journal");
     }
 
     [Fact]

@@ -21,7 +21,7 @@ public sealed class TrueStateTests : ActorsRig
         var actor = await PersistAsync(1, 2);
         await Connect().EraseAsync(Id, default);
 
-        (await FailAsync(actor.SnapshotAsync(keptEvents: null))).ShouldContain("the id erased");
+        (await FailAsync(actor.SnapshotAsync(keptEvents: null))).ShouldContain("the ID erased");
         (await RecoverAsync()).ShouldBeEmpty();
 
         await PersistAsync(3, 4);
@@ -49,7 +49,7 @@ public sealed class TrueStateTests : ActorsRig
 
             var error = await Record.ExceptionAsync(RecoverAsync);
             errors += error is null ? 0 : 1;
-            if (error is not null) error.Message.ShouldStartWith("the id is being erased");
+            if (error is not null) error.Message.ShouldStartWith("the persistence ID is being erased");
             else (await RecoverAsync()).Length.ShouldBeOneOf(0, 300);
             await Connect().EraseAsync(Id, default);
             (await RecoverAsync()).ShouldBeEmpty();

@@ -96,7 +96,8 @@ public sealed class UnsettledMoveTests : ActorsRig
         await actor.SnapshotAsync(keptEvents: 0);
         await ContinueWithoutRecordAsync(actor, "c", relieves: "b", [1, 2, 3, 4, 5]);
 
-        (await FailAsync(recovery.ReplayAsync(4, 4, default).ToListAsync().AsTask())).ShouldStartWith("another writer has deleted");
+        (await FailAsync(recovery.ReplayAsync(4, 4, default).ToListAsync().AsTask()))
+            .ShouldStartWith("another writer has concurrently deleted");
     }
 
     [Fact]

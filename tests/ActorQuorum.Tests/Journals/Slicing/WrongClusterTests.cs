@@ -70,7 +70,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     {
         _rig["b"] = new() { ClusterId = _rig["b"].ClusterId };
 
-        await AllShouldFailAsync("cluster 'b' has no share of the journal");
+        await AllShouldFailAsync("cluster 'b' holds no part of the journal");
         await _running.WriteAsync(_stayingId, 1);
     }
 
@@ -90,7 +90,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
         var links = new ClusterLinks(new Dictionary<string, QuorumStore> { ["first"] = _rig.Open("first") });
         var process = new JournalProcess(new(links, TestEvents.Keys));
 
-        (await FailAsync(process.RecoverAsync(s_id))).ShouldStartWith("cluster 'b': it is missing in this program's setup");
+        (await FailAsync(process.RecoverAsync(s_id))).ShouldStartWith("cluster 'b': it is missing in this application's setup");
         await process.WriteAsync(_stayingId, 1);
     }
 
@@ -114,7 +114,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
 
         await _rig.AcceptAsync("b");
 
-        (await FailAsync(_running.WriteAsync(s_id, 5))).ShouldContain("would leave a hole");
+        (await FailAsync(_running.WriteAsync(s_id, 5))).ShouldContain("would leave a gap");
         (await _running.RecoverAsync(s_id)).ShouldBe([1, 2, 3]);
         await _running.WriteAsync(s_id, 4, count: 2);
         var unknown = await Should.ThrowAsync<UnknownOffsetException>(() => _running.QueryAsync(offset));
@@ -126,8 +126,8 @@ public sealed class WrongClusterTests : IAsyncLifetime
     public async Task A_restore_that_undoes_a_seal_gets_it_back_and_the_lost_events_are_named()
     {
         _rig["first"] = _beforeGrowth;
-        (await FailAsync(_rig.Start("b").RecoverAsync(s_id))).ShouldStartWith("cluster 'first' has no share");
-        (await FailAsync(_running.WriteAsync(_stayingId, 1))).ShouldStartWith("cluster 'first' has no share");
+        (await FailAsync(_rig.Start("b").RecoverAsync(s_id))).ShouldStartWith("cluster 'first' holds no part");
+        (await FailAsync(_running.WriteAsync(_stayingId, 1))).ShouldStartWith("cluster 'first' holds no part");
 
         await _rig.AcceptAsync("first", "b");
 
@@ -148,7 +148,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
         _rig["c"] = backup;
         await _rig.AcceptAsync("c");
 
-        (await FailAsync(_running.RecoverAsync(s_id))).ShouldStartWith("cluster 'c' or 'b' was restored to a time before this id deleted");
+        (await FailAsync(_running.RecoverAsync(s_id))).ShouldStartWith("cluster 'c' or 'b' was restored to a time before this ID deleted");
     }
 
     [Theory]
@@ -165,7 +165,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
 
         (await _running.RecoverAsync(s_id, from: 3)).ShouldBe([3]);
         if (isBackupLater) (await _running.RecoverAsync(s_id)).ShouldBe([3]);
-        else (await FailAsync(_running.RecoverAsync(s_id))).ShouldStartWith("cluster 'b' was restored to a time before this id deleted");
+        else (await FailAsync(_running.RecoverAsync(s_id))).ShouldStartWith("cluster 'b' was restored to a time before this ID deleted");
     }
 
     [Fact]
