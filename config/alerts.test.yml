@@ -24,7 +24,7 @@ tests:
           - { labels: '{alertname="ActorQuorumMemberDown", instance="a"}', value: 1 }
           - { labels: '{alertname="ActorQuorumMajorityDown"}', value: 1 }
 
-  - name: one pod is no longer a target, and later none is
+  - name: one pod disappears from the targets, and later all do
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x4 stale }
@@ -39,7 +39,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="ActorQuorumAbsent"}', value: 1 }
 
-  - name: a short election is no alert, but a member that is cut off is
+  - name: a partitioned member raises an alert, but a short election does not
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
@@ -71,7 +71,7 @@ tests:
         exp_samples:
           - { labels: '{alertname="ActorQuorumMemberCannotVote", instance="a"}', value: 1 }
 
-  - name: a rolling restart is no alert, but an election every minute is
+  - name: an election every minute raises an alert, but a rolling restart does not
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
@@ -101,7 +101,7 @@ tests:
           - { labels: '{alertname="ActorQuorumDiskFull", instance="a"}', value: 1 }
           - { labels: '{alertname="ActorQuorumStoreNearlyFull", instance="a"}', value: 1 }
 
-  - name: refused writes are critical, unless a compaction soon makes room
+  - name: rejected writes are critical, unless a compaction soon frees space
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
@@ -117,7 +117,7 @@ tests:
           - { labels: '{alertname="ActorQuorumWritesRefused", instance="a", severity="critical"}', value: 1 }
           - { labels: '{alertname="ActorQuorumWritesRefused", instance="b", severity="critical"}', value: 1 }
 
-  - name: blocked upkeep is critical, and a backlog is a warning only if it lasts
+  - name: blocked background maintenance is critical, and a backlog is a warning only if it lasts
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
@@ -134,7 +134,7 @@ tests:
           - { labels: '{alertname="ActorQuorumUpkeepBlocked", instance="a", severity="critical"}', value: 1 }
           - { labels: '{alertname="ActorQuorumIndexBacklog", instance="b", severity="warning"}', value: 1 }
 
-  - name: one store nears its disk quota, and another finds damage
+  - name: one store nears its disk quota, and another detects corruption
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
@@ -150,7 +150,7 @@ tests:
           - { labels: '{alertname="ActorQuorumDiskQuotaNearlyFull", instance="a"}', value: 1 }
           - { labels: '{alertname="ActorQuorumDamagedValues", instance="b"}', value: 1 }
 
-  - name: lasting problems are alerts, but a short start is not
+  - name: lasting problems raise alerts, but a short startup does not
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
@@ -180,7 +180,7 @@ tests:
           - { labels: '{alertname="ActorQuorumProcessorFails", instance="d"}', value: 1 }
           - { labels: '{alertname="ActorQuorumProcessorChanged", instance="d"}', value: 1 }
 
-  - name: coming outages are alerts, but an upgrade gets an hour
+  - name: imminent outages raise alerts, but an upgrade may take an hour
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x70 }

@@ -1,4 +1,4 @@
-# Prometheus alerts for ActorQuorum (docs/operate/monitor.md).
+# Prometheus alerts for ActorQuorum (docs/operate/prometheus.md).
 # Give each cluster its own job or namespace, with "actorquorum" in the job's name.
 # After a change, run: promtool test rules config/alerts.test.yml
 groups:
@@ -9,7 +9,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not answer Prometheus."
+          summary: "{{ $labels.instance }} cannot be scraped."
           description: Start the member, or replace it if its disk is lost.
 
       - alert: ActorQuorumMajorityDown
@@ -17,10 +17,10 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "No majority of {{ $labels.job }} answers Prometheus."
+          summary: "At least half of the members of {{ $labels.job }} cannot be scraped."
           description: Start the missing members. The cluster cannot write without a majority.
 
-      # A pod that is not scheduled is no target, so the alerts above cannot see it.
+      # A pod that is not scheduled is not a scrape target, so the alerts above cannot see it.
       - alert: ActorQuorumMemberMissing
         expr: |
           count by (job, namespace) (up{job=~".*actorquorum.*"})
@@ -28,7 +28,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Prometheus finds fewer members of {{ $labels.job }} than within the last hour."
+          summary: "Prometheus finds fewer members of {{ $labels.job }} than it did within the last hour."
           description: Look for a pod that is pending. After you remove a member, this alert ends within an hour.
 
       - alert: ActorQuorumAbsent
@@ -44,7 +44,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} knows no leader."
+          summary: "{{ $labels.instance }} has no leader."
           description: Check that a majority of the members is running and connected.
 
       - alert: ActorQuorumPeerDisconnected
@@ -61,7 +61,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot vote."
-          description: The member waits for the other founders, or has lost its data and has not caught up. Run aq status.
+          description: The member is waiting for the other initial members, or has lost its data and has not caught up. Run aq status.
 
       - alert: ActorQuorumNoSpareVoter
         expr: actorquorum_problem{kind="no-spare-voter"} == 1
@@ -77,7 +77,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
-          description: The member serves no clients. Run aq doctor for the cause.
+          description: The member is not serving clients. Run aq doctor for the cause.
 
       - alert: ActorQuorumCorrupt
         expr: actorquorum_problem{kind="corrupt"} == 1
@@ -85,7 +85,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
-          description: The alarm CORRUPT makes the cluster refuse requests. Run aq doctor for the remedy.
+          description: The cluster rejects requests while the CORRUPT alarm is active. Run aq doctor for the remedy.
 
       - alert: ActorQuorumCertificates
         expr: actorquorum_problem{kind=~"certificate-expiring|tls-files-unusable"} == 1
@@ -109,7 +109,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} keeps electing leaders."
-          description: The log line of an election names a local pause. Without one, check the network. Or raise election.timeout.
+          description: Look for a pause in the log lines of the role changes. If there is none, check the network or raise election.timeout.
 
       - alert: ActorQuorumDiskFull
         expr: actorquorum_problem{kind="disk-full"} == 1
@@ -124,7 +124,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} reports {{ $labels.kind }}, so the cluster refuses writes."
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}, so the cluster rejects writes."
           description: Run aq doctor to see which quota or disk is full. Delete keys or events, or raise that limit.
 
       - alert: ActorQuorumUpkeepBlocked
@@ -132,7 +132,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has no room for a snapshot or a merge, so it cannot free disk space."
+          summary: "{{ $labels.instance }} lacks the free space for a snapshot or a merge, so it cannot reclaim disk space."
           description: Remove other files from its disk or enlarge it, or delete keys and compact. Run aq doctor for details.
 
       - alert: ActorQuorumIndexBacklog
@@ -140,7 +140,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The upkeep of the key index on {{ $labels.instance }} is behind, which can slow writes."
+          summary: "Background maintenance of the key index on {{ $labels.instance }} is behind, which can slow writes."
           description: Raise storage.maintenance-rate or storage.index-memory, use a faster disk, or write less. Run aq doctor for details.
 
       - alert: ActorQuorumStoreNearlyFull
@@ -163,15 +163,15 @@ groups:
         expr: increase(actorquorum_values_damaged_total[1h]) > 0
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has found damaged values on its disk."
-          description: The member copies them from the others. Check its disk, and its log for values that no member could supply.
+          summary: "{{ $labels.instance }} has detected corrupt values on its disk."
+          description: The member repairs them from other members. Check its disk, and its log for values that no member could supply.
 
       - alert: ActorQuorumLostValues
         expr: actorquorum_problem{kind="lost-values"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has values that no member can supply."
+          summary: "{{ $labels.instance }} has corrupt values of which no member has an intact copy."
           description: Overwrite or delete their keys, or restore a backup. Run aq doctor, and look for the keys in the log of the member.
 
       - alert: ActorQuorumDamagedIndex
@@ -179,7 +179,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has a damaged index file, and has not repaired it."
+          summary: "{{ $labels.instance }} has a corrupt index file, and has not repaired it."
           description: Check its disk, and start any member that is down. Run aq doctor to see whether another member can supply the keys.
 
       - alert: ActorQuorumStateDiffers
@@ -188,7 +188,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The state of {{ $labels.instance }} differs from that of other members, so it serves no clients."
-          description: Start any member that is down. If no majority agrees, follow "Members that differ" in the recovery guide.
+          description: Start any member that is down. If no majority agrees, see docs/operate/corruption.md.
 
       - alert: ActorQuorumIdentityInDoubt
         expr: actorquorum_problem{kind=~"other-cluster|recovered-twice|copied-directory"} == 1
@@ -196,7 +196,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
-          description: A second cluster runs, or the member's data directory is a copy. Run aq doctor for the remedy.
+          description: A second cluster is running, or the member's data directory is a copy. Run aq doctor for the remedy.
 
       - alert: ActorQuorumProcessorFails
         expr: actorquorum_problem{kind=~"processor-differs|processor-hangs|processor-crashed"} == 1
@@ -211,7 +211,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "A handler of {{ $labels.instance }} seems to have changed with the upgrade from 0.11."
+          summary: "A processor handler on {{ $labels.instance }} seems to have changed during the upgrade from 0.11."
           description: Run aq doctor for the remedy.
 
       - alert: ActorQuorumCannotCatchUp
@@ -252,7 +252,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The disk of {{ $labels.instance }} is slow."
-          description: Give the data directory a faster disk, or one of its own.
+          description: Give the data directory a faster or dedicated disk.
 
       - alert: ActorQuorumFailingCalls
         expr: |
@@ -263,4 +263,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "More than 5% of the calls to {{ $labels.instance }} fail."
-          description: Look for another alert first. Otherwise the member is overloaded.
+          description: Check the other alerts first. If there are none, the member is overloaded.

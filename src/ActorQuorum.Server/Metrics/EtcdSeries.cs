@@ -14,7 +14,7 @@ internal static class EtcdSeries
         new("etcd_server_proposals_applied", "actorquorum.applied.index") { Kind = MetricKind.Counter },
         new("etcd_server_proposals_pending", "actorquorum.commands.pending"),
         new("etcd_server_proposals_failed", "actorquorum.commands.failed"),
-        new("etcd_server_quota_backend", "actorquorum.store.capacity", "So etcd's alert for low space covers both quotas."),
+        new("etcd_server_quota_backend", "actorquorum.store.capacity", "etcd's alert for low space therefore covers both quotas."),
         new("etcd_mvcc_db_total_size_in", "actorquorum.store.size", "Unused space in files does not count."),
         new("etcd_mvcc_db_total_size_in_use_in", "actorquorum.store.size", "The store needs no defragmentation."),
         new("etcd_disk_wal_fsync_duration", "actorquorum.log.fsync.duration"),
@@ -33,7 +33,7 @@ internal static class EtcdSeries
         select family with
         {
             Name = alias.Name,
-            Description = $"Repeats {alias.Source}. {alias.Note}".TrimEnd() + (alias.PeerLabel is null ? "" : $" Tags: {alias.PeerLabel}."),
+            Description = $"Same as {alias.Source}. {alias.Note}".TrimEnd() + (alias.PeerLabel is null ? "" : $" Tags: {alias.PeerLabel}."),
             Kind = alias.Kind ?? family.Kind,
             Series = alias.PeerLabel is { } label ? [.. LabelWithIds(family.Series, label, members)] : family.Series,
         };

@@ -31,10 +31,10 @@ internal static class GrpcSeries
 
         // Every code starts at zero, because rate() misses the first increase of a series that did not exist before.
         yield return MetricFamilySnapshot.Counter(
-            "grpc_server_handled", $"Calls that have ended. The other started calls and streams are open. Tags: grpc_code, {MethodTags}.",
+            "grpc_server_handled", $"Calls and streams that have completed, whether or not they failed. Tags: grpc_code, {MethodTags}.",
             methods.SelectMany(method => Enum.GetValues<StatusCode>().Select(code => CountEnded(method, code, ended[method.Path]))));
         yield return new(
-            "grpc_server_handling", "s", $"Duration of calls, except streams, Lock and Campaign, which wait. Tags: {MethodTags}.",
+            "grpc_server_handling", "s", $"Duration of unary calls, except the blocking calls Lock and Campaign. Tags: {MethodTags}.",
             MetricKind.Histogram, DurationBuckets.Seconds,
             [.. from method in methods
                 where !method.Waits

@@ -38,17 +38,17 @@ internal sealed class ServerInstruments : IDisposable
             RequestsName, "{request}",
             "Client calls, by API (grpc or json), gRPC method (unknown if it does not exist) and result. Tags: api, method, code.");
         _durations = _meter.CreateHistogram(
-            DurationsName, "s", "From reading a call's headers until its response is ready. Not for streams. Tags: method.", tags: null,
+            DurationsName, "s", "Time from a unary call's request headers until its response is ready. Tags: method.", tags: null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = DurationBuckets.Seconds });
         _meter.CreateObservableGauge(
             "actorquorum.server.request.memory", () => budget.TakenBytes, "By",
             "Memory used by client requests and unread responses. At most limits.client-memory.");
         _meter.CreateObservableCounter(
             "actorquorum.server.received", () => _methods.Sum(method => method.ReceivedBytes), "By",
-            "Size of the messages from clients. JSON counts with its size as protobuf.");
+            "Size of the messages from clients. A JSON message is counted at its protobuf size.");
         _meter.CreateObservableCounter(
             "actorquorum.server.sent", () => _methods.Sum(method => method.SentBytes), "By",
-            "Size of the messages to clients. JSON counts with its size as protobuf.");
+            "Size of the messages to clients. A JSON message is counted at its protobuf size.");
     }
 
     /// <summary>The methods that clients have called. A method appears once for each API.</summary>

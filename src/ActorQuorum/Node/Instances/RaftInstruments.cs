@@ -51,7 +51,7 @@ internal sealed class RaftInstruments : IDisposable
     {
         Counter("actorquorum.elections.started", "{election}", "Elections that this node started.", () => tally.ElectionsStarted);
         Counter("actorquorum.elections.won", "{election}", "Elections that this node won.", () => tally.ElectionsWon);
-        Counter("actorquorum.leader.changes", "{term}", "Terms in which this node learned of a leader.", () => tally.LeaderChanges);
+        Counter("actorquorum.leader.changes", "{term}", "Leader changes seen by this node, one per term.", () => tally.LeaderChanges);
         Gauge("actorquorum.leader.present", "{leader}", "1 while this node knows a leader.", () => View.Core.Leader.IsNone ? 0 : 1);
         Gauge("actorquorum.leader.self", "{leader}", "1 while this node is the leader.", () => View.Core.Role == Role.Leader ? 1 : 0);
         Gauge(
@@ -59,23 +59,23 @@ internal sealed class RaftInstruments : IDisposable
             () => _actors().Replica.Options.Election.Priority);
         Gauge("actorquorum.term", "{term}", "The current term of this node.", () => View.Core.Term);
         Gauge("actorquorum.proven", "{node}", "1 if this node can vote.", () => View.Core.CanVote ? 1 : 0);
-        Gauge("actorquorum.voters.spare", "{node}", "How many more voters may fail, as this node sees it.", () => View.SpareVoters);
-        Gauges("actorquorum.problem", "{problem}", "1 while this node has this problem. Tags: kind.", () => MeasureProblems(View.Problems));
+        Gauge("actorquorum.voters.spare", "{node}", "Further voter failures that the cluster can tolerate.", () => View.SpareVoters);
+        Gauges("actorquorum.problem", "{problem}", "1 while this node has the problem. Tags: kind.", () => MeasureProblems(View.Problems));
         Counter(
-            "actorquorum.commits", "{entry}", "Entries known to be committed, including those from before the start.",
+            "actorquorum.commits", "{entry}", "Entries known to be committed, including those committed before this node started.",
             () => tally.Commits);
         Counter("actorquorum.applies", "{entry}", "Entries applied to the state machine since the node started.", () => tally.Applied);
-        Gauge("actorquorum.commit.index", "{entry}", "The last entry known to be committed.", () => View.Core.CommitIndex);
-        Gauge("actorquorum.applied.index", "{entry}", "The last entry applied.", () => View.State.AppliedIndex);
-        Gauge("actorquorum.last.index", "{entry}", "The last entry of the log.", () => View.Core.LastIndex);
+        Gauge("actorquorum.commit.index", "{entry}", "Index of the last entry known to be committed.", () => View.Core.CommitIndex);
+        Gauge("actorquorum.applied.index", "{entry}", "Index of the last applied entry.", () => View.State.AppliedIndex);
+        Gauge("actorquorum.last.index", "{entry}", "Index of the last entry in the log.", () => View.Core.LastIndex);
         Gauge("actorquorum.apply.lag.entries", "{entry}", "Entries that are committed, but not applied yet.", () => Lag(View));
         Gauge("actorquorum.revision", "{revision}", "The revision of the key-value store.", () => View.State.View.Revision);
         Gauge(
             "actorquorum.revision.compacted", "{revision}", "The oldest revision that can be read, or 0 before the first compaction.",
             () => Math.Max(0, View.State.View.Compacted));
         tally.LoopDelaySeconds.Instrument =
-            Durations("actorquorum.loop.delay", "How late this node handles each tick of its clock. Heartbeats are delayed as much.");
-        tally.CollectorPauseSeconds.Instrument = Durations("actorquorum.gc.pause", "Garbage collection pauses between two ticks.");
+            Durations("actorquorum.loop.delay", "Event loop lag: how late each timer tick is handled. It also delays heartbeats.");
+        tally.CollectorPauseSeconds.Instrument = Durations("actorquorum.gc.pause", "Garbage collection pause time per timer tick.");
     }
 
     private void AddRequestInstruments(ActorTally tally)
@@ -87,17 +87,17 @@ internal sealed class RaftInstruments : IDisposable
             new(tally.SerializableReads, new KeyValuePair<string, object?>("consistency", "serializable")),
         ]);
         Gauge("actorquorum.leases", "{lease}", "Leases that exist.", () => tally.Leases);
-        Counter("actorquorum.leases.renewed", "{lease}", "Keep-alives that this node answered as the leader.", () => tally.KeepAlives);
+        Counter("actorquorum.leases.renewed", "{lease}", "Keep-alives that this node handled as the leader.", () => tally.KeepAlives);
         Counter("actorquorum.leases.expired", "{lease}", "Leases that this node expired as the leader.", () => tally.LeasesExpired);
         Counter(
-            "actorquorum.requests.slowed", "{request}", "Writes that this node delayed or refused as the leader, because of a backlog.",
+            "actorquorum.requests.slowed", "{request}", "Writes that this node delayed or rejected as the leader (backpressure).",
             () => tally.SlowedWrites);
         Counter("actorquorum.requests.forwarded", "{request}", "Requests forwarded to the leader.", () => tally.Forwarded);
         Counter(
             "actorquorum.requests.received", "{request}", "Requests forwarded to this node by followers.",
             () => tally.ReceivedForwarded);
         Counters("actorquorum.requests.failed", "{request}", "Failed requests, by QuorumError. Tags: error.", () => MeasureFailures(tally));
-        Gauge("actorquorum.requests.pending", "{request}", "Requests without an answer yet.", () => _actors().Pending.Count);
+        Gauge("actorquorum.requests.pending", "{request}", "Requests that have no response yet.", () => _actors().Pending.Count);
         Gauge(
             "actorquorum.requests.waiting", "{request}", "Pending requests that wait for a leader.", () => _actors().Pending.WaitingCount);
         Gauge(
@@ -105,63 +105,67 @@ internal sealed class RaftInstruments : IDisposable
             () => _actors().Pending.CommandCount);
         Counter(
             "actorquorum.commands.failed", "{command}",
-            "Commands of this node's clients that it gave up on, for example without a leader. Canceled calls do not count.",
+            "Client commands that this node could not complete, for example without a leader. Canceled calls do not count.",
             () => _actors().Pending.FailedCommandCount);
         Gauges(
             "actorquorum.mailbox.messages", "{message}", "Messages queued for an actor. Tags: actor.", () => MeasureMailboxes(_actors()));
         tally.ProposalSeconds.Instrument =
-            Durations("actorquorum.proposal.duration", "From accepting a command as the leader until it is applied.");
+            Durations("actorquorum.proposal.duration", "Time from when the leader accepts a command until it is applied.");
     }
 
     private void AddStorageInstruments(ActorTally tally)
     {
-        Gauge("actorquorum.log.size", "By", "Size of the log.", () => View.LogSizeBytes);
+        Gauge("actorquorum.log.size", "By", "Size of the write-ahead log.", () => View.LogSizeBytes);
         Gauge(
             "actorquorum.state.size", "By",
-            "Approximate memory of the store, with old versions. Keys in index files count only if storage.quota is set.",
+            "Approximate memory used by the store, including history. Keys in index files count only if storage.quota is set.",
             () => View.State.SizeBytes);
-        Gauge("actorquorum.state.quota", "By", "storage.quota: the state.size at which puts are refused.", () => View.State.QuotaBytes);
+        Gauge("actorquorum.state.quota", "By", "storage.quota: the state.size at which puts are rejected.", () => View.State.QuotaBytes);
         Gauge(
-            "actorquorum.memory.used", "By", "Memory counted for all stores, clients and connections in this process.",
+            "actorquorum.memory.used", "By", "Memory accounted to all stores, client requests and connections in this process.",
             () => HeapAccount.Process.UsedBytes);
         Gauge("actorquorum.memory.limit", "By", "The limit for memory.used: 75% of the heap.", () => HeapAccount.Process.LimitBytes);
         Gauge("actorquorum.store.size", "By", "Size of the whole store: its keys, history and values.", () => View.State.StoreBytes);
         Gauge(
             "actorquorum.store.capacity", "By",
-            "The store.size at which the first quota is reached, if the mix of keys and values stays. With index files and the "
-            + "default storage.quota, disk.limit counts instead of that quota.",
+            "The store.size at which the first quota is reached, at the current ratio of keys to values. With index files and the "
+            + "default storage.quota, disk.limit takes the place of that quota.",
             () => _actors().Replica.CapacityBytes);
         Gauge(
-            "actorquorum.disk.quota", "By", "storage.disk-quota: the store.size at which puts are refused, or 0 if the disk is the limit.",
+            "actorquorum.disk.quota", "By", "storage.disk-quota: the store.size at which puts are rejected, or 0 if it is not set.",
             () => View.Status.DiskQuotaBytes ?? 0);
         Gauge(
-            "actorquorum.disk.limit", "By", "The disk.needed at which puts are refused, by the smallest known disk, or 0 without one.",
+            "actorquorum.disk.limit", "By",
+            "The disk.needed at which puts are rejected, based on the smallest known disk, or 0 if no disk is known.",
             () => _actors().Replica.Disk is { ClusterLimitBytes: < long.MaxValue and var limitBytes } ? limitBytes : 0);
         Gauge(
             "actorquorum.disk.needed", "By", "Disk space needed for the values, the keys, and one step of a merge.",
             () => View.State.FootprintBytes);
-        Gauge("actorquorum.descriptors.used", "{descriptor}", "Open descriptors, on Linux.", () => _actors().Replica.Descriptors.Count());
+        Gauge(
+            "actorquorum.descriptors.used", "{descriptor}", "Open file descriptors, on Linux.",
+            () => _actors().Replica.Descriptors.Count());
         Gauge(
             "actorquorum.descriptors.limit", "{descriptor}", "The limit for open file descriptors, or 0 if none is known.",
             () => _actors().Replica.Descriptors is { IsLimited: true } descriptors ? descriptors.Limit : 0);
         Gauge("actorquorum.index.size", "By", "Size of the index files in use.", () => View.State.View.Index.Older.FileBytes);
         Gauge("actorquorum.index.files", "{file}", "Index files in use.", () => View.State.View.Index.Older.Files.Length);
         Gauge(
-            "actorquorum.index.backlog", "{layer}", "How far the upkeep of the index is behind. Each unit halves the rate of writes.",
+            "actorquorum.index.backlog", "{layer}",
+            "How far the background maintenance of the index is behind. Each unit halves the allowed write rate.",
             () => (long)Math.Ceiling(View.IndexBacklog));
         Gauge("actorquorum.values.size", "By", "Size of the value files, including unreclaimed space.", () => View.ValueFilesBytes);
         Counter(
-            "actorquorum.values.damaged", "{value}", "Times that a value was found damaged. An unhealed value counts repeatedly.",
+            "actorquorum.values.damaged", "{value}", "Detections of a corrupt value. An unrepaired value counts repeatedly.",
             () => View.Values?.Damaged.Totals.Found ?? 0);
         Counter(
-            "actorquorum.values.healed", "{value}", "Damaged values that were replaced by an intact copy.",
+            "actorquorum.values.healed", "{value}", "Corrupt values that were repaired with an intact copy.",
             () => View.Values?.Damaged.Totals.Healed ?? 0);
         Gauge(
             "actorquorum.disk.full", "{disk}", "1 while less than storage.reserve is free.",
             () => View.DiskSpace != DiskSpace.Enough ? 1 : 0);
-        tally.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of a log flush. No write can be faster.");
+        tally.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of an fsync of the write-ahead log.");
         tally.BatchEntries = _meter.CreateHistogram(
-            "actorquorum.log.batch.entries", "{entry}", "Entries written with one flush.", tags: null,
+            "actorquorum.log.batch.entries", "{entry}", "Entries written with one fsync (the size of a group commit).", tags: null,
             new InstrumentAdvice<long> { HistogramBucketBoundaries = [0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096] });
     }
 
@@ -176,7 +180,7 @@ internal sealed class RaftInstruments : IDisposable
     }
 
     private void AddCertificateInstruments(Func<IEnumerable<CertificateEnd>>? getEnds) => Gauges(
-        "actorquorum.certificate.expiry", "s", "When a loaded certificate or authority expires, as Unix time. Tags: setting.",
+        "actorquorum.certificate.expiry", "s", "Expiry of a loaded certificate or CA certificate, as Unix time. Tags: setting.",
         () => (getEnds?.Invoke() ?? []).Select(
             end => new Measurement<long>(end.Time.ToUnixTimeSeconds(), new KeyValuePair<string, object?>("setting", end.File.Name))));
 
@@ -210,12 +214,13 @@ internal sealed class RaftInstruments : IDisposable
             () => MeasureTraffic(tally, traffic => traffic.EndpointMessages));
         Counters(
             "actorquorum.peer.lane.messages", "{message}",
-            "Messages to and from a member that skipped Akka.Remote's endpoint actors. Tags: peer.",
+            "Messages to and from a member that bypassed Akka.Remote's endpoint actors. Tags: peer.",
             () => MeasureTraffic(tally, traffic => traffic.LaneMessages));
         Counters(
-            "actorquorum.peer.send.failures", "{message}", "Messages to a member that found no connection, or were too large. Tags: peer.",
+            "actorquorum.peer.send.failures", "{message}",
+            "Messages to a member that failed because there was no connection or they were too large. Tags: peer.",
             () => MeasureTraffic(tally, traffic => traffic.SendFailures));
-        tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a leader's heartbeat to the answer. Tags: peer.");
+        tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "Round-trip time of a leader's heartbeat. Tags: peer.");
     }
 
     private static long Lag(ReplicaView view) => Math.Max(0, view.Core.CommitIndex - view.State.AppliedIndex);
