@@ -2,7 +2,10 @@ using System.Text;
 
 namespace ActorQuorum;
 
-/// <summary>The bytes of a key, a value or a payload. Strings are converted to and from UTF-8.</summary>
+/// <summary>
+/// A key, a value or a payload. Strings (as UTF-8), byte arrays and <see cref="ReadOnlyMemory{T}"/> convert to it implicitly.
+/// </summary>
+/// <remarks>Store calls, ranges and transactions copy the bytes before they return, so you can reuse an array immediately.</remarks>
 public readonly struct Bytes : IEquatable<Bytes>
 {
     /// <summary>Wraps memory without copying it. A method that keeps the bytes copies them before it returns.</summary>

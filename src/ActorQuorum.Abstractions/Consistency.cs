@@ -1,11 +1,14 @@
 namespace ActorQuorum;
 
-/// <summary>How fresh a query's answer must be.</summary>
+/// <summary>The consistency level of a read.</summary>
 public enum Consistency
 {
-    /// <summary>The answer reflects every write acknowledged before the query began. Requires a quorum (ReadIndex, Raft §8).</summary>
+    /// <summary>The read sees every write that was acknowledged before it began. It requires a quorum (ReadIndex, Raft §8).</summary>
     Linearizable,
 
-    /// <summary>This node answers immediately from its local state, which may be stale.</summary>
+    /// <summary>
+    /// One node responds from its local state, which may be stale, without needing a quorum. The read still sees the writes that you have
+    /// completed through that node.
+    /// </summary>
     Serializable,
 }

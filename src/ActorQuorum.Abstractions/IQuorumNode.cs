@@ -1,6 +1,6 @@
 namespace ActorQuorum;
 
-/// <summary>A running node.</summary>
+/// <summary>The status of a running node, and its low-level requests. For keys and leases, use <c>QuorumNode</c>.</summary>
 public interface IQuorumNode
 {
     /// <summary>The node's current view of itself and its cluster.</summary>
@@ -19,9 +19,9 @@ public interface IQuorumNode
     /// </exception>
     Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default);
 
-    /// <summary>Answers a query from the state machine.</summary>
+    /// <summary>Runs a read-only query on the state machine.</summary>
     /// <param name="query">The query in the state machine's encoding.</param>
-    /// <param name="consistency">How fresh the answer must be.</param>
+    /// <param name="consistency">The consistency level of the query.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The state machine's result.</returns>
     /// <exception cref="QuorumException">The request failed.</exception>

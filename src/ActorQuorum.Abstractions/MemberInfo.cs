@@ -1,7 +1,7 @@
 namespace ActorQuorum;
 
 /// <summary>A member of the cluster.</summary>
-/// <param name="Id">The member's id.</param>
+/// <param name="Id">The member's ID.</param>
 /// <param name="Name">The member's name.</param>
 /// <param name="PeerAddress">The address (host:port) that the other members connect to.</param>
 /// <param name="ClientAddress">The address (host:port) that clients connect to.</param>

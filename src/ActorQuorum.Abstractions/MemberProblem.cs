@@ -1,6 +1,6 @@
 namespace ActorQuorum;
 
-/// <summary>Something that is wrong with a running member, and what to do about it.</summary>
+/// <summary>A health problem that a running member reports, with its remedy (docs/reference/problems.md).</summary>
 /// <param name="Member">The member that reports the problem.</param>
 /// <param name="Kind">A fixed name, such as <c>lost-values</c> or <c>starting</c>. Later releases can add names.</param>
 /// <param name="Description">A sentence that names the member and the problem.</param>

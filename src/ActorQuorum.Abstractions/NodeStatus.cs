@@ -5,7 +5,7 @@ namespace ActorQuorum;
 /// <summary>A node's point-in-time view of itself and its cluster.</summary>
 public sealed partial record NodeStatus
 {
-    /// <summary>The id of the cluster.</summary>
+    /// <summary>The ID of the cluster.</summary>
     public required ulong ClusterId { get; init; }
 
     /// <summary>This node.</summary>
@@ -41,13 +41,13 @@ public sealed partial record NodeStatus
     /// <summary>The bytes that count toward <see cref="StateQuotaBytes"/>. Keys in index files count only if a quota is set.</summary>
     public long StateSizeBytes { get; init; }
 
-    /// <summary>The <see cref="StateSizeBytes"/> at which the key-value store refuses puts.</summary>
+    /// <summary>The <see cref="StateSizeBytes"/> at which the key-value store rejects puts.</summary>
     public long StateQuotaBytes { get; init; }
 
     /// <summary>The size of the whole key-value store in bytes: all keys and values, including old versions.</summary>
     public long StoreSizeBytes { get; init; }
 
-    /// <summary>The <see cref="StoreSizeBytes"/> at which the key-value store refuses puts. Null if the disk is the limit.</summary>
+    /// <summary>The <see cref="StoreSizeBytes"/> at which the key-value store rejects puts. Null if the disk is the limit.</summary>
     public long? DiskQuotaBytes { get; init; }
 
     /// <summary>The size of the value files in bytes, including space that has not been reclaimed yet.</summary>

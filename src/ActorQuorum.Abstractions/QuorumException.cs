@@ -2,24 +2,28 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum;
 
-/// <summary>The reason why a request failed.</summary>
+/// <summary>The reason why a request failed, which determines whether it is safe to retry (docs/reference/errors.md).</summary>
 public enum QuorumError
 {
     /// <summary>No leader was found before the deadline. The request was not sent, so it is safe to retry.</summary>
     NoLeader,
 
-    /// <summary>A query timed out and is safe to retry. A command fails with <see cref="OutcomeUnknown"/> instead.</summary>
+    /// <summary>A read timed out and is safe to retry. A write that times out fails with <see cref="OutcomeUnknown"/> instead.</summary>
     TimedOut,
 
     /// <summary>
-    /// The command was sent, and retried, but no answer arrived before the deadline. It may have taken effect, or may still do so later.
+    /// The write was sent, but no response arrived before the deadline despite retries. It may have taken effect, or may still do so later.
+    /// Retry it only if it has an idempotency key (<see cref="Stores.QuorumStore.WithIdempotencyKey"/>).
     /// </summary>
     OutcomeUnknown,
 
-    /// <summary>Too many requests are pending on this node. The request had no effect. Retry later.</summary>
+    /// <summary>
+    /// The cluster has too many pending requests, watches or idempotency keys, or is slowing down writes (backpressure). The request had no
+    /// effect, so retry it later.
+    /// </summary>
     Overloaded,
 
-    /// <summary>The command exceeds the size limit.</summary>
+    /// <summary>The request exceeds a size limit. Nothing was changed.</summary>
     TooLarge,
 
     /// <summary>
@@ -32,7 +36,10 @@ public enum QuorumError
     [Obsolete("Use NoSpace.", DiagnosticId = Obsoletion.Id)]
     DiskNearlyFull = NoSpace,
 
-    /// <summary>The node is stopping or has stopped.</summary>
+    /// <summary>
+    /// The node is stopping or has stopped, or the client was disposed. A write that was in progress when its client was disposed may still
+    /// take effect.
+    /// </summary>
     Stopped,
 
     /// <summary>The leader is known, but could not be reached in time. The request was not sent, so it is safe to retry.</summary>
@@ -44,10 +51,10 @@ public enum QuorumError
     /// <summary>Another membership change is in progress. Nothing was changed. Retry later.</summary>
     ChangeInProgress,
 
-    /// <summary>A member with the same id, name or peer address already exists. Nothing was changed.</summary>
+    /// <summary>A member with the same ID, name or peer address already exists. Nothing was changed.</summary>
     AlreadyAMember,
 
-    /// <summary>No member has this id or name. Nothing was changed.</summary>
+    /// <summary>No member has this ID or name. Nothing was changed.</summary>
     NoSuchMember,
 
     /// <summary>The member cannot be promoted, because it is not a learner. Nothing was changed.</summary>
@@ -65,12 +72,12 @@ public enum QuorumError
     /// <summary>The leader or another reachable member has no processor with this name. Nothing was changed.</summary>
     UnknownProcessor,
 
-    /// <summary>The processor threw an exception or exceeded a limit. All nodes discard its changes.</summary>
+    /// <summary>The processor threw an exception or exceeded a limit, so its changes were discarded.</summary>
     ProcessorFailed,
 
     /// <summary>
-    /// The state machine refused the request, for example because its key is missing or its revision was compacted.
-    /// Nothing was changed.
+    /// The request was rejected, for example because it is invalid, its lease does not exist, or the user lacks a permission. Nothing was
+    /// changed.
     /// </summary>
     Refused,
 
@@ -84,17 +91,19 @@ public enum FailureCause
     /// <summary>None of the causes below.</summary>
     Other,
 
-    /// <summary>No node has answered, so nothing is known about the quorum. Check the endpoints, TLS and the network.</summary>
+    /// <summary>No node responded, so the state of the cluster is unknown. Check the endpoints, the TLS settings and the network.</summary>
     CannotConnect,
 
-    /// <summary>A node has answered, but it has no leader. Check that a majority of the nodes is running.</summary>
+    /// <summary>A node responded, but it has no leader. Check that a majority of the members is running and connected.</summary>
     NoQuorum,
 
-    /// <summary>The login has failed, or the user lacks a permission.</summary>
+    /// <summary>The login failed, or the user lacks a permission.</summary>
     NotPermitted,
 }
 
-/// <summary>Thrown when a request fails.</summary>
+/// <summary>
+/// Thrown when a request to a node or a cluster fails. <see cref="Error"/> indicates whether it is safe to retry the request.
+/// </summary>
 public sealed class QuorumException : Exception
 {
     /// <summary>Creates the exception.</summary>
@@ -118,7 +127,7 @@ public sealed class QuorumException : Exception
     /// <summary>The reason why the request failed.</summary>
     public QuorumError Error { get; }
 
-    /// <summary>Tells a missing connection, a missing quorum and a missing permission apart.</summary>
+    /// <summary>Distinguishes a connection failure, a lost quorum and a missing permission, for diagnostics.</summary>
     public FailureCause Cause { get; internal init; }
 
     /// <summary>Whether the request had no effect, and is worth repeating after a pause.</summary>

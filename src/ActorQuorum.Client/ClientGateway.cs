@@ -271,7 +271,7 @@ internal sealed class ClientGateway : IStoreGateway
             $"cannot connect: {e.Message}. Check that the nodes are running, and check the endpoints of the client.",
         QuorumError.NoLeader when EtcdErrors.IsStarting(e.Message) => $"starting: {e.Message}",
         QuorumError.NoLeader when EtcdErrors.Mentions(e.Message, ErrorCode.IndexDamaged) =>
-            $"damaged index: {e.Message}.",
+            $"corrupt index: {e.Message}.",
         QuorumError.NoLeader =>
             $"no quorum: {e.Message}. Check that a majority of the nodes is running, and check the endpoints of the client.",
         QuorumError.OutcomeUnknown => $"outcome unknown: {e.Address}: {e.Message.TrimEnd('.')}. The write may take effect, now or later.",

@@ -8,9 +8,12 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Client;
 
 /// <summary>
-/// A cluster client for programs that do not host a node. It fails over between nodes automatically. A write is retried until its
-/// deadline, and takes effect only once.
+/// A client for applications that use a cluster without embedding a node. Create one client and share it across the application.
 /// </summary>
+/// <remarks>
+/// The client fails over between nodes automatically. It retries each write until <see cref="QuorumClientOptions.RequestTimeout"/>, and the
+/// cluster applies the write at most once (docs/reference/client-failover.md).
+/// </remarks>
 public sealed class QuorumClient : IDisposable
 {
     /// <summary>The name of the client's <c>ActivitySource</c> and of its <c>Meter</c>, for OpenTelemetry.</summary>
@@ -68,7 +71,9 @@ public sealed class QuorumClient : IDisposable
     /// <summary>The leases of the cluster.</summary>
     public QuorumLeases Leases { get; }
 
-    /// <summary>The state after the latest requests and watches. A client that has neither keeps its state.</summary>
+    /// <summary>
+    /// The connection state, as observed by the latest requests and watches. It does not change while the client is idle.
+    /// </summary>
     public QuorumClientState State => _session.State;
 
     internal IStoreGateway Gateway { get; }
@@ -78,7 +83,9 @@ public sealed class QuorumClient : IDisposable
     public Task<Bytes> EnqueueAsync(string name, Bytes payload = default, CancellationToken cancellationToken = default) =>
         Store.EnqueueAsync(name, payload, cancellationToken);
 
-    /// <summary>Closes the connections. Requests in progress fail.</summary>
+    /// <summary>
+    /// Closes the connections. Requests in progress fail with <see cref="QuorumError.Stopped"/>, although a write may still take effect.
+    /// </summary>
     public void Dispose() => _session.Dispose();
 
     /// <summary>Returns a store on the same connections, without spans, and with another timeout.</summary>

@@ -6,10 +6,10 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Copies;
 
-/// <summary>A copy of a range of keys in this process, which follows the store until it is disposed.</summary>
+/// <summary>An in-memory cache of a range of keys, which a watch keeps up to date until the copy is disposed.</summary>
 /// <remarks>
-/// The copy reads all keys at one revision, and then watches them. It trusts only one unbroken watch, because the store can be restored
-/// while it is not connected. So it reads all keys again after any interruption, and keeps the old ones until that succeeds.
+/// The copy reads all keys at one revision, and then watches them. After any interruption it reloads all keys instead of resuming the
+/// watch, because the store may have been restored from a backup meanwhile. It keeps the old keys until the reload succeeds.
 /// </remarks>
 public sealed class LocalCopy : IAsyncDisposable, IDisposable
 {
@@ -46,7 +46,10 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     /// <summary>Begins to read the keys in the background.</summary>
     /// <param name="store">The store of a client or of a node.</param>
     /// <param name="range">The keys.</param>
-    /// <param name="maxBytes">The size above which the copy keeps its old keys, and reports a problem. Each key counts 200 more.</param>
+    /// <param name="maxBytes">
+    /// The size limit for keys and values, where each entry counts an extra 200 bytes. Above the limit, the copy keeps its old keys and
+    /// reports the error in <see cref="LocalCopyState.Problem"/>.
+    /// </param>
     public LocalCopy(QuorumStore store, StoreRange range, long maxBytes = DefaultMaxBytes)
     {
         ArgumentNullException.ThrowIfNull(store);
@@ -59,7 +62,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         _following = Scheduler.Run(RunAsync);
     }
 
-    /// <summary>The newest state. The changes of one transaction appear in it together.</summary>
+    /// <summary>The latest state, which is returned without a request. It never contains only a part of a transaction.</summary>
     public LocalCopyState Current
     {
         get
@@ -71,12 +74,17 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
 
     private bool HasMissedTicks => _time.GetElapsedTime(Volatile.Read(ref _tickedAt)) > s_maxTickGap;
 
-    /// <summary>Waits until the keys have been read once. After an error, the copy keeps trying.</summary>
-    /// <param name="patience">How long to wait through an outage. By default, the first failed read ends the wait.</param>
+    /// <summary>
+    /// Waits until the keys have been loaded for the first time. Even if this call fails, the copy keeps retrying in the background.
+    /// </summary>
+    /// <param name="patience">
+    /// How long to keep waiting while the cluster is unavailable, or <see cref="Timeout.InfiniteTimeSpan"/>. By default, the first failed
+    /// read ends the wait.
+    /// </param>
     /// <param name="cancellationToken">Cancels only the wait.</param>
     /// <returns>The newest state.</returns>
     /// <exception cref="QuorumException">The keys cannot be read.</exception>
-    /// <exception cref="ObjectDisposedException">The copy was disposed first.</exception>
+    /// <exception cref="ObjectDisposedException">The copy was disposed before it had loaded.</exception>
     public async Task<LocalCopyState> LoadAsync(TimeSpan patience = default, CancellationToken cancellationToken = default)
     {
         var startedAt = Scheduler.Time.GetTimestamp();
@@ -94,7 +102,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         throw new ObjectDisposedException(nameof(LocalCopy));
     }
 
-    /// <summary>Returns the current state, and each later one. A slow reader can miss some, but gets the newest.</summary>
+    /// <summary>Returns the current state and each later one. A slow reader can skip states, but always receives the latest.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The states. The sequence ends when the copy is disposed.</returns>
     public async IAsyncEnumerable<LocalCopyState> FollowAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -106,7 +114,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         }
     }
 
-    /// <summary>Stops following the store. <see cref="Current"/> keeps its keys.</summary>
+    /// <summary>Stops updating the copy. <see cref="Current"/> keeps its last keys.</summary>
     public void Dispose() => _ = _stop.SignalAsync();
 
     /// <inheritdoc cref="Dispose"/>

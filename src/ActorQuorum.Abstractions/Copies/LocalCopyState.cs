@@ -4,7 +4,7 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Copies;
 
-/// <summary>The keys of a <see cref="LocalCopy"/> at one revision, and how fresh they are. It never changes.</summary>
+/// <summary>An immutable snapshot of a <see cref="LocalCopy"/>: its keys at one revision, and whether they are up to date.</summary>
 public sealed class LocalCopyState
 {
     internal LocalCopyState(ImmutableSortedDictionary<Bytes, StoreEntry> entries, long revision)
@@ -13,19 +13,28 @@ public sealed class LocalCopyState
         Revision = revision;
     }
 
-    /// <summary>The keys in ascending order. The next state has the same object if no key has changed.</summary>
+    /// <summary>The entries in ascending key order. Consecutive states share this object if no key has changed between them.</summary>
     public IReadOnlyDictionary<Bytes, StoreEntry> Entries => Sorted;
 
     /// <summary>A revision at which the store had exactly these keys, or 0 before the first read.</summary>
     public long Revision { get; }
 
-    /// <summary>Whether the copy gets the changes from a node that has a leader. It is then usually milliseconds behind.</summary>
+    /// <summary>
+    /// Whether the copy is receiving changes from a node that has a leader, in which case it is usually milliseconds behind.
+    /// </summary>
+    /// <remarks>
+    /// This becomes false within 6 seconds when the node hangs or stops applying changes, and within 4 seconds when this process is paused
+    /// or its thread pool is blocked.
+    /// </remarks>
     public bool IsCurrent => StaleSince is null;
 
-    /// <summary>When the copy noticed that it no longer gets the changes, or when it was created. Null while it is current.</summary>
+    /// <summary>
+    /// When the copy noticed that it had stopped receiving changes, or when it was created if it has not loaded yet. Null while it is
+    /// current.
+    /// </summary>
     public DateTimeOffset? StaleSince { get; internal init; }
 
-    /// <summary>Why the last attempt to read or watch the keys has failed, or null.</summary>
+    /// <summary>The error of the last attempt to read or watch the keys, or null.</summary>
     public Exception? Problem { get; internal init; }
 
     internal ImmutableSortedDictionary<Bytes, StoreEntry> Sorted { get; }

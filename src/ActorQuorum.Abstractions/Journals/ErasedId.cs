@@ -1,31 +1,31 @@
 namespace ActorQuorum;
 
-/// <summary>The result of erasing a persistence id.</summary>
+/// <summary>The result of erasing a persistence ID.</summary>
 public sealed record ErasedId
 {
     internal ErasedId()
     {
     }
 
-    /// <summary>The number of events that this call has removed.</summary>
+    /// <summary>The number of events that this call removed.</summary>
     public long Events { get; internal init; }
 
-    /// <summary>The number of snapshots that this call has removed.</summary>
+    /// <summary>The number of snapshots that this call removed.</summary>
     public long Snapshots { get; internal init; }
 
-    /// <summary>The names of the clusters that could have had the id.</summary>
+    /// <summary>The names of the clusters that may have stored data for the persistence ID.</summary>
     public IReadOnlyList<string> Clusters { get; internal init; } = [];
 
-    /// <summary>When the id was gone from all of them. Their backups from before this time can still have it.</summary>
+    /// <summary>When the persistence ID had been erased from all of these clusters. Their earlier backups can still contain it.</summary>
     public DateTimeOffset ErasedAt { get; internal init; }
 
-    /// <summary>Whether the call has waited until the bytes had left the files of all members.</summary>
+    /// <summary>Whether the call waited until the erased data had been removed from every member's files.</summary>
     public bool HasLeftFiles { get; internal init; }
 
-    /// <summary>Says in words where the data can still be.</summary>
+    /// <summary>A message for the operator that says where copies of the erased data can still exist.</summary>
     public string Remains =>
-        (HasLeftFiles ? "" : "The members' files keep the bytes until they are rewritten. ")
+        (HasLeftFiles ? "" : "The erased data remains in the members' files until they are rewritten. ")
         + $"Backups, exports and mirrors of {string.Join(" and ", Clusters.Select(name => $"cluster '{name}'"))} "
-        + FormattableString.Invariant($"from before {ErasedAt.UtcDateTime.AddSeconds(1):yyyy-MM-dd HH:mm:ss} UTC can still have the id. ")
-        + "Delete them, or erase the id again after a restore.";
+        + FormattableString.Invariant($"from before {ErasedAt.UtcDateTime.AddSeconds(1):yyyy-MM-dd HH:mm:ss} UTC ")
+        + "can still contain the persistence ID. Delete them, or erase the ID again after a restore.";
 }

@@ -2,7 +2,9 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum;
 
-/// <summary>Consecutive slices of a journal. Each persistence id belongs to one of 1,024 slices.</summary>
+/// <summary>
+/// A range of consecutive slices. A slice is a hash partition of a journal, and each persistence ID belongs to one of 1,024 slices.
+/// </summary>
 public sealed record SliceRange
 {
     /// <summary>The number of slices.</summary>
@@ -29,7 +31,7 @@ public sealed record SliceRange
     /// <summary>The last slice.</summary>
     public int Last { get; }
 
-    /// <summary>Returns the slices of one of several workers. Together, their ranges have each slice once.</summary>
+    /// <summary>Divides all slices evenly among several workers, without overlap, and returns the share of one worker.</summary>
     /// <param name="worker">The worker's number, from 0.</param>
     /// <param name="workers">The number of workers, from 1 to 1,024.</param>
     /// <returns>The range.</returns>
@@ -41,8 +43,8 @@ public sealed record SliceRange
         return new(worker * Count / workers, ((worker + 1) * Count / workers) - 1);
     }
 
-    /// <summary>Returns the slice of a persistence id: the first ten bits of the SHA-256 hash of its UTF-8 bytes.</summary>
-    /// <param name="persistenceId">The persistence id.</param>
+    /// <summary>Returns the slice of a persistence ID: the first ten bits of the SHA-256 hash of its UTF-8 bytes.</summary>
+    /// <param name="persistenceId">The persistence ID.</param>
     /// <returns>A number from 0 to 1,023. It is the same in every release.</returns>
     public static int GetSlice(string persistenceId)
     {
@@ -50,9 +52,9 @@ public sealed record SliceRange
         return Slices.Of(KeyName.Of(persistenceId));
     }
 
-    /// <summary>Says whether the range has a slice.</summary>
+    /// <summary>Determines whether the range contains a slice.</summary>
     /// <param name="slice">The slice.</param>
-    /// <returns>True if it has.</returns>
+    /// <returns>True if the slice is in the range.</returns>
     public bool Contains(int slice) => slice >= First && slice <= Last;
 
     /// <summary>Returns the range as text, such as <c>0-255</c>.</summary>

@@ -2,7 +2,9 @@ using System.Globalization;
 
 namespace ActorQuorum;
 
-/// <summary>A query was given an offset that its journal has not issued, or has lost in a restore.</summary>
+/// <summary>
+/// Thrown when a query starts from an offset that its journal never issued, or that a restore from a backup has invalidated.
+/// </summary>
 public sealed class UnknownOffsetException : Exception
 {
     internal UnknownOffsetException(string message, long offset, long resumeOffset)
@@ -13,18 +15,20 @@ public sealed class UnknownOffsetException : Exception
         ResumeText = resumeOffset > 0 ? resumeOffset.ToString(CultureInfo.InvariantCulture) : null;
     }
 
-    /// <summary>The offset.</summary>
+    /// <summary>The offset that the journal rejected.</summary>
     public long Offset { get; }
 
     /// <summary>
-    /// The last offset before the lost events, or 0 if that is not known. A query from there returns all events since the restore.
+    /// The last offset before the events that the restore lost, or 0 if it is not known. A query from this offset returns all events that
+    /// were written since the restore.
     /// </summary>
     public long ResumeOffset { get; }
 
-    /// <summary>
-    /// <see cref="ResumeOffset"/> as text for <c>JournalOffset.Parse</c>, or null if it is not known. With several clusters, only this
-    /// text can say where to resume, and only a query that fails at its start has one. So first start again from your stored offset.
-    /// </summary>
+    /// <summary><see cref="ResumeOffset"/> as text for <c>JournalOffset.Parse</c>, or null if it is not known.</summary>
+    /// <remarks>
+    /// When a journal has several clusters, only this text identifies the position to resume from. It is set only for a query that fails as
+    /// it starts, so if a running query fails, first restart it from your stored offset.
+    /// </remarks>
     public string? ResumeText { get; internal init; }
 
     /// <summary>Whether the cluster has only later events, as after the restore of a backup that had none.</summary>

@@ -5,14 +5,16 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Stores;
 
-/// <summary>A lease and its remaining time.</summary>
-/// <param name="Id">The id of the lease.</param>
-/// <param name="TimeToLive">How long the lease lasts after a keep-alive.</param>
+/// <summary>The status of a lease: its TTL, its remaining time and its keys.</summary>
+/// <param name="Id">The ID of the lease.</param>
+/// <param name="TimeToLive">The TTL, which is how long the lease lasts after a keep-alive.</param>
 /// <param name="Remaining">The remaining time in whole seconds.</param>
 /// <param name="Keys">The keys that are deleted when the lease expires or is revoked, in ascending order.</param>
 public sealed record LeaseStatus(long Id, TimeSpan TimeToLive, TimeSpan Remaining, IReadOnlyList<Bytes> Keys);
 
-/// <summary>Manages a cluster's leases. If a lease is not renewed within its time to live, it expires and its keys are deleted.</summary>
+/// <summary>
+/// Manages a cluster's leases. A lease expires, and its keys are deleted, when no keep-alive arrives within its time to live (TTL).
+/// </summary>
 /// <remarks>etcd clients see the same leases. You can use any node. A method that fails throws a <see cref="QuorumException"/>.</remarks>
 public sealed class QuorumLeases
 {
@@ -41,12 +43,12 @@ public sealed class QuorumLeases
 
     /// <summary>Grants a lease.</summary>
     /// <param name="timeToLive">
-    /// How long the lease lasts without a keep-alive. The value is rounded up to whole seconds, with a minimum of 2 seconds.
+    /// The TTL, which is how long the lease lasts without a keep-alive. It is rounded up to whole seconds, and is at least 2 seconds.
     /// </param>
-    /// <param name="id">The id, or 0 to let the node choose one.</param>
+    /// <param name="id">The ID for the lease, or 0 for a random one.</param>
     /// <param name="cancellationToken">Cancels only the wait. The lease may still be granted.</param>
-    /// <returns>The lease id. Measure the time to live from the start of this call, because the response can be delayed.</returns>
-    /// <exception cref="QuorumException">The id is in use, the time to live is too long, or the grant was not acknowledged.</exception>
+    /// <returns>The lease ID. Measure the TTL from the start of this call, because the response can be delayed.</returns>
+    /// <exception cref="QuorumException">The ID is in use, the TTL is too long, or the grant was not acknowledged.</exception>
     public async Task<long> GrantAsync(TimeSpan timeToLive, long id = 0, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(timeToLive.Ticks, nameof(timeToLive));
@@ -57,7 +59,7 @@ public sealed class QuorumLeases
     }
 
     /// <summary>Revokes a lease and deletes its keys in a single revision.</summary>
-    /// <param name="id">The id of the lease.</param>
+    /// <param name="id">The ID of the lease.</param>
     /// <param name="cancellationToken">Cancels only the wait. The lease may still be revoked.</param>
     /// <returns>Whether the lease existed.</returns>
     /// <exception cref="QuorumException">The command was not acknowledged.</exception>
@@ -65,13 +67,13 @@ public sealed class QuorumLeases
         Exists(await ProposeAsync(CommandKind.LeaseRevoke, new LeaseRevokeRequest { ID = id }, cancellationToken).AnyContext());
 
     /// <summary>
-    /// Renews a lease. The leader confirms its leadership before it responds, so a successful call guarantees the full time to live.
+    /// Sends one keep-alive. The leader confirms its leadership before it responds, so a successful call guarantees the full TTL.
     /// </summary>
-    /// <param name="id">The id of the lease.</param>
+    /// <param name="id">The ID of the lease.</param>
     /// <param name="cancellationToken">Cancels only the wait. The lease may still be renewed.</param>
-    /// <returns>The time to live, measured from the start of this call. Null if the lease has expired or was revoked.</returns>
+    /// <returns>The TTL, measured from the start of this call, or null if the lease has expired or was revoked.</returns>
     /// <exception cref="QuorumException">
-    /// The cluster did not respond. The lease may still exist, so retry until its time to live has elapsed.
+    /// The cluster did not respond. The lease may still exist, so retry until its TTL has elapsed.
     /// </exception>
     public async Task<TimeSpan?> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
     {
@@ -80,7 +82,7 @@ public sealed class QuorumLeases
     }
 
     /// <summary>Returns the remaining time and the keys of a lease.</summary>
-    /// <param name="id">The id of the lease.</param>
+    /// <param name="id">The ID of the lease.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The lease, or null if it does not exist.</returns>
     /// <exception cref="QuorumException">The cluster did not respond.</exception>
@@ -97,9 +99,9 @@ public sealed class QuorumLeases
         return new(id, TimeSpan.FromSeconds(time.GrantedTTL), TimeSpan.FromSeconds(time.TTL), [.. keys.Select(key => key.Memory)]);
     }
 
-    /// <summary>Returns the ids of all leases.</summary>
+    /// <summary>Returns the IDs of all leases.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The ids in ascending order.</returns>
+    /// <returns>The IDs in ascending order.</returns>
     /// <exception cref="QuorumException">The cluster did not respond.</exception>
     public async Task<IReadOnlyList<long>> ListAsync(CancellationToken cancellationToken = default)
     {

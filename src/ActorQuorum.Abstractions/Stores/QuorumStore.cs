@@ -7,7 +7,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Stores;
 
-/// <summary>The key-value store of a cluster.</summary>
+/// <summary>The key-value store of a cluster. Get it from <c>QuorumClient.Store</c> or <c>QuorumNode.Store</c>.</summary>
 /// <remarks>
 /// etcd clients see the same keys. You can use the store of any node, because followers forward writes to the leader.
 /// A method that fails throws a <see cref="QuorumException"/>.
@@ -37,13 +37,18 @@ public sealed class QuorumStore
 
     internal IStoreGateway Gateway => _gateway;
 
-    /// <summary>Returns a store for one write that takes effect only once, even if the program restarts and repeats it.</summary>
+    /// <summary>
+    /// Returns a store whose write is idempotent: it takes effect at most once, even if you retry it after
+    /// <see cref="QuorumError.OutcomeUnknown"/> or after your application restarts.
+    /// </summary>
     /// <remarks>
-    /// For at least an hour after the write has succeeded, repeating it with the same key changes nothing, and returns the first result.
-    /// A different write with that key is refused. Each user has their own keys. Reads ignore the key.
+    /// The cluster remembers an idempotency key for at least an hour after its write has succeeded. During that time, retrying the same
+    /// request returns the first result and changes nothing, while a different request with that key fails with
+    /// <see cref="QuorumError.Refused"/>. A write that fails leaves the key unused, but a transaction whose conditions are false uses it
+    /// up. Idempotency keys are scoped to the user, and reads ignore them.
     /// </remarks>
-    /// <param name="key">Any text of 1 to 256 bytes in UTF-8 that names the write, such as the id of an order.</param>
-    /// <returns>The same store, with the key.</returns>
+    /// <param name="key">A text of 1 to 256 bytes in UTF-8 that identifies this one write, such as the ID of an order.</param>
+    /// <returns>A store that sends the idempotency key with its writes.</returns>
     /// <exception cref="ArgumentException">The key is empty, too long, or not valid Unicode.</exception>
     public QuorumStore WithIdempotencyKey(string key)
     {
@@ -75,7 +80,10 @@ public sealed class QuorumStore
     /// <param name="limit">The maximum number of keys to return.</param>
     /// <param name="consistency">The consistency level of the read.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The keys with their values, and their number in the whole range. For all, use <see cref="ReadAllAsync"/>.</returns>
+    /// <returns>
+    /// Up to <paramref name="limit"/> entries, and the number of keys in the whole range. To read every entry, use
+    /// <see cref="ReadAllAsync"/>.
+    /// </returns>
     /// <exception cref="QuorumException">The read failed. <see cref="QuorumException.Error"/> gives the reason.</exception>
     public async Task<StorePage> RangeAsync(
         StoreRange range,
@@ -90,20 +98,23 @@ public sealed class QuorumStore
         return response.ToPage(revision);
     }
 
-    /// <summary>Reads all keys of a range as they were at one revision, in ascending order. It holds one page at a time.</summary>
+    /// <summary>Reads all keys of a range at one revision, in ascending order, and holds only one page in memory at a time.</summary>
     /// <param name="range">The range of keys.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
     /// <returns>The keys with their values.</returns>
-    /// <exception cref="CompactedException">The revision was compacted before the end. Read the keys again.</exception>
+    /// <exception cref="CompactedException">The revision was compacted during the read. Read the keys again.</exception>
     /// <exception cref="QuorumException">A read failed.</exception>
     public IAsyncEnumerable<StoreEntry> ReadAllAsync(StoreRange range, CancellationToken cancellationToken = default) =>
         ReadPagesAsync(range, cancellationToken).SelectMany(page => page.Entries);
 
-    /// <summary>Like <see cref="ReadAllAsync"/>, but also gives the revision, from which a watch can continue.</summary>
+    /// <summary>
+    /// Reads all keys of a range like <see cref="ReadAllAsync"/>, but returns pages, which also have the revision that a watch can continue
+    /// from.
+    /// </summary>
     /// <param name="range">The range of keys.</param>
     /// <param name="cancellationToken">Cancels the read.</param>
-    /// <returns>One or more pages with the same revision. The count of a page includes the keys of the later ones.</returns>
-    /// <exception cref="CompactedException">The revision was compacted before the end. Read the keys again.</exception>
+    /// <returns>One or more pages with the same revision. The count of each page includes the keys of all later pages.</returns>
+    /// <exception cref="CompactedException">The revision was compacted during the read. Read the keys again.</exception>
     /// <exception cref="QuorumException">A read failed.</exception>
     public IAsyncEnumerable<StorePage> ReadPagesAsync(StoreRange range, CancellationToken cancellationToken = default)
     {
@@ -125,7 +136,7 @@ public sealed class QuorumStore
     /// <summary>Writes a key that is deleted when the specified lease expires or is revoked.</summary>
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
-    /// <param name="lease">The id of the lease, or 0 for none. It replaces the key's previous lease.</param>
+    /// <param name="lease">The ID of the lease, or 0 for none. It replaces the key's previous lease.</param>
     /// <param name="cancellationToken">Cancels only the wait. The write may still take effect.</param>
     /// <returns>The revision of the write.</returns>
     /// <exception cref="QuorumException">The lease does not exist, or the write was not acknowledged.</exception>
@@ -160,7 +171,7 @@ public sealed class QuorumStore
         return DeleteRangeResponse.Parser.ParseFrom(result.Payload.Span).Deleted;
     }
 
-    /// <summary>Writes a key if it has not changed since it was read.</summary>
+    /// <summary>Writes a key only if it has not changed since it was read (compare-and-swap).</summary>
     /// <param name="key">The key.</param>
     /// <param name="modRevision">The <see cref="StoreEntry.ModRevision"/> that was read, or 0 if the key did not exist.</param>
     /// <param name="value">The new value.</param>
@@ -189,7 +200,7 @@ public sealed class QuorumStore
         return new(response.Succeeded, revision);
     }
 
-    /// <summary>Sends a command to a processor.</summary>
+    /// <summary>Calls a processor, which is a command handler that runs atomically on the leader, and waits for its result.</summary>
     /// <param name="name">The name of the processor.</param>
     /// <param name="payload">The payload for the handler.</param>
     /// <param name="cancellationToken">Cancels only the wait. The command may still take effect.</param>
@@ -230,21 +241,25 @@ public sealed class QuorumStore
 
     /// <summary>Watches a range and returns each change exactly once, in revision order.</summary>
     /// <remarks>
-    /// All changes of one revision are returned together. The watch survives leader changes. A node reports a change only after
-    /// applying it, so changes are delayed while the node is disconnected from the cluster. A slow reader delays no other, but its
-    /// watch fails if unread changes are compacted.
+    /// All changes of one revision are returned together. The watch survives leader changes, and a client's watch resumes on another node
+    /// when its node fails. A node reports a change only after applying it, so changes are delayed while the node is disconnected from the
+    /// cluster. A slow reader does not delay other watches, but its own watch fails if its unread changes are compacted.
     /// </remarks>
     /// <param name="range">The range of keys.</param>
     /// <param name="fromRevision">
-    /// The first revision to return, or 0 for all changes after this call. Any future or uncompacted past revision is allowed. To
-    /// continue from a read without a gap, pass the read's revision + 1. To resume after an error, pass the last revision received + 1.
+    /// The first revision to return, or 0 for all changes from now on (on a client, from when the enumeration starts). Any future or
+    /// uncompacted past revision is allowed. To continue from a read without a gap, pass the read's revision + 1. To resume after an error,
+    /// pass the last revision received + 1.
     /// </param>
     /// <param name="cancellationToken">Cancels the watch.</param>
     /// <returns>The changes. The sequence never ends, except with an exception.</returns>
-    /// <exception cref="CompactedException">The next changes were compacted before they were read.</exception>
+    /// <exception cref="CompactedException">
+    /// The next changes were compacted before they were read, or the cluster was restored or replaced. Read the keys again.
+    /// </exception>
     /// <exception cref="QuorumException">
-    /// The node has stopped (<see cref="QuorumError.Stopped"/>): continue on another node. Or the values of one revision do not fit into
-    /// the memory of an embedded node (<see cref="QuorumError.TooLarge"/>): read the keys again.
+    /// The watch could not start, or its embedded node has stopped (<see cref="QuorumError.Stopped"/>), in which case you can resume it on
+    /// another node. If the values of one revision do not fit into the memory of an embedded node (<see cref="QuorumError.TooLarge"/>),
+    /// read the keys again instead.
     /// </exception>
     /// <exception cref="NotSupportedException">The store belongs to an <see cref="IQuorumNode"/> that does not support watches.</exception>
     public IAsyncEnumerable<StoreChanges> WatchAsync(StoreRange range, long fromRevision = 0, CancellationToken cancellationToken = default)
@@ -274,7 +289,7 @@ public sealed class QuorumStore
         // Not Refused, which would say that nothing was changed.
         { Error: { } text } when text.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal) =>
             throw new QuorumException(QuorumError.OutcomeUnknown, text),
-        _ => throw new QuorumException(QuorumError.Refused, result.Error ?? "the store refused the request without a reason"),
+        _ => throw new QuorumException(QuorumError.Refused, result.Error ?? "the store rejected the request without a reason"),
     };
 
     private async Task<(RangeResponse Response, long Revision)> ReadAsync(

@@ -8,7 +8,7 @@ namespace ActorQuorum.Stores;
 /// <param name="Version">The number of puts since the key was created, starting at 1.</param>
 public sealed record StoreEntry(Bytes Key, Bytes Value, long CreateRevision, long ModRevision, long Version)
 {
-    /// <summary>The id of the lease that the key is attached to, or 0 for none.</summary>
+    /// <summary>The ID of the lease that the key is attached to, or 0 for none.</summary>
     public long Lease { get; init; }
 }
 

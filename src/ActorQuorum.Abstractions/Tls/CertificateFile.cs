@@ -104,7 +104,7 @@ internal static class CertificateFile
         // The search skips a block that is damaged, or is still being written.
         var begun = text.AsSpan().Count($"-----BEGIN {label}-----");
         return begun == 0 ? throw new CryptographicException($"It has no block \"{label}\".")
-            : blocks.Count < begun ? throw new CryptographicException($"A block \"{label}\" is damaged or incomplete.")
+            : blocks.Count < begun ? throw new CryptographicException($"A block \"{label}\" is corrupt or incomplete.")
             : blocks;
     }
 

@@ -64,7 +64,7 @@ internal sealed class ReloadedFiles<T>
             lock (_gate)
             {
                 var isHung = !_check.IsCompleted && _time.GetElapsedTime(_checkedAt) > s_hangTime;
-                return isHung ? $"The disk of \"{_paths[0]}\" does not answer." : _failure;
+                return isHung ? $"The disk of \"{_paths[0]}\" is not responding." : _failure;
             }
         }
     }

@@ -22,7 +22,7 @@ internal static class Denials
             $"{error}: {(user is null ? "the user of the client's certificate" : $"the user '{user}'")} may not {action}. "
             + "See the user's roles with aq user show, and add a permission with aq role grant",
         ErrorCode.LoginFailed => $"{error}: check the name and the password of the user '{user}'",
-        ErrorCode.NoUser => $"{error}: the cluster needs a login, so give the client a user and a password",
+        ErrorCode.NoUser => $"{error}: the cluster requires a login, so configure the client with a user and a password",
         _ => error,
     };
 

@@ -101,7 +101,7 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
         {
             throw Link.Channel.HasEverConnected
-                ? CreateException(CallFailure.AnswerLost, $"no answer in {Deadline.Format(timeout)}", e)
+                ? CreateException(CallFailure.AnswerLost, $"no response in {Deadline.Format(timeout)}", e)
                 : CreateException(CallFailure.NotSent, $"no connection in {Deadline.Format(timeout)}", e);
         }
         catch (RpcException e)

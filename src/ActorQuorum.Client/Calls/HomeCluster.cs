@@ -5,7 +5,7 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Client.Calls;
 
 /// <summary>
-/// Decides which cluster a client belongs to (docs/dotnet/store.md, "When the cluster is replaced"). The answers of its addresses go in,
+/// Decides which cluster a client belongs to (docs/reference/client-failover.md). The answers of its addresses go in,
 /// and it does no I/O. The sessions of one host, or of one command, share it.
 /// </summary>
 /// <remarks>

@@ -9,8 +9,8 @@ namespace ActorQuorum.Client;
 public sealed record QuorumClientOptions
 {
     /// <summary>
-    /// The nodes' client addresses, in the order in which they are tried: <c>host:port</c>, or <c>https://host:port</c> for TLS.
-    /// One string can have several, with commas between them.
+    /// The nodes' client addresses, in the order in which they are tried: <c>host:port</c>, or <c>https://host:port</c> for TLS. Each
+    /// string can contain several addresses, separated by commas.
     /// </summary>
     public required IReadOnlyList<string> Endpoints { get; init; }
 
@@ -20,9 +20,7 @@ public sealed record QuorumClientOptions
     /// <summary>The password of the user.</summary>
     public string? Password { get; init; }
 
-    /// <summary>
-    /// A PEM file with the certificate authority that signed the nodes' certificates, or null to use the system trust store.
-    /// </summary>
+    /// <summary>A PEM file with the CA that signed the nodes' certificates, or null to use the system trust store.</summary>
     public string? AuthorityFile { get; init; }
 
     /// <summary>A PEM file with the certificate of this client, or null.</summary>
@@ -35,8 +33,8 @@ public sealed record QuorumClientOptions
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Whether a client that writes, or reads linearizably, moves to the leader. The default is true. Turn it off to stay with the first
-    /// endpoint, for example a near one that serves serializable reads.
+    /// Whether the client switches to the leader for writes and linearizable reads. The default is true. If it is false, the client stays
+    /// with the first endpoint until a request fails, which suits a nearby node that serves serializable reads.
     /// </summary>
     public bool PrefersLeader { get; init; } = true;
 
@@ -47,7 +45,7 @@ public sealed record QuorumClientOptions
     internal HomeCluster? Home { get; init; }
 
     /// <summary>Reads a connection string, such as <c>10.0.0.1:2391,10.0.0.2:2391;User=shop;Password=secret</c>.</summary>
-    /// <param name="connectionString">The properties as pairs with semicolons between them. The endpoints need no name.</param>
+    /// <param name="connectionString"><c>Name=value</c> pairs separated by semicolons. The endpoints can be given without a name.</param>
     /// <returns>The settings.</returns>
     /// <exception cref="ArgumentException">The text is invalid.</exception>
     public static QuorumClientOptions Parse(string connectionString)

@@ -79,7 +79,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
             return $"the endpoints belong to different clusters ({_seen}). Remove the wrong ones, or stop their nodes";
         StartAfter(cluster.Mark.Founding == 0 ? s_trialPause : s_periodWithStranger);
         return $"this node belongs to another cluster{_obstacle}, and the client stays with cluster {cluster.Mark}. "
-            + "If that one is gone for good, restart the client";
+            + "If that cluster is permanently gone, restart the client";
     }
 
     public void OnEndpointsChanged()

@@ -232,7 +232,7 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         if (Unanswered is null)
             return _previousRound!.Refusal ?? CallFailedException.Combine(_previousRound.Failures, _previousRound.Earlier);
         if (_attempts == 1 && _lastFailure == Unanswered) return Unanswered;
-        var reason = $"no answer within {Deadline.Format(Limit)}, despite retries (the last one: {_lastFailure!.Message})";
+        var reason = $"no response within {Deadline.Format(Limit)}, despite retries (last error: {_lastFailure!.Message})";
         return new(CallFailure.AnswerLost, reason, Unanswered) { Address = Unanswered.Address };
     }
 

@@ -82,7 +82,7 @@ internal sealed class SupervisedAttempt<T>(
         while (!await IsAnotherBetterAsync().WaitAsync(ended).AnyContext())
             await Task.Delay(_hasPassedCheck ? s_patience : pauses.Next(), Scheduler.Time, ended).AnyContext();
         decided.TrySetException(
-            new CallFailedException(CallFailure.AnswerLost, "the node hangs, or has no leader") { Address = endpoint.Address });
+            new CallFailedException(CallFailure.AnswerLost, "the node is unresponsive or has no leader") { Address = endpoint.Address });
     }
 
     private async Task<bool> IsAnotherBetterAsync()

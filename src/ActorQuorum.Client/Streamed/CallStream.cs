@@ -66,7 +66,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     /// <summary>Runs the stream to its end. Returns whether the node has accepted it.</summary>
     public async Task<bool> RunAsync(CallInvoker calls)
     {
-        Exception failure = new IOException("the node ended the stream without an answer");
+        Exception failure = new IOException("the node ended the stream without a response");
         try
         {
             using var stream = calls.AsyncDuplexStreamingCall(EtcdMethods.Exchange, null, default);

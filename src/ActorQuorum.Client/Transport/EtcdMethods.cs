@@ -90,7 +90,7 @@ internal static class EtcdMethods
 
             return await stream.ResponseStream.MoveNext(default).AnyContext()
                 ? stream.ResponseStream.Current
-                : throw new RpcException(new Status(StatusCode.Unavailable, "the node closed the stream without an answer"));
+                : throw new RpcException(new Status(StatusCode.Unavailable, "the node closed the stream without a response"));
         }
     }
 

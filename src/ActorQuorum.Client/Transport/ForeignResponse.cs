@@ -27,7 +27,7 @@ internal static class ForeignResponse
             _ => StatusCode.Unknown,
         };
         var text = httpStatus.ToString(CultureInfo.InvariantCulture);
-        return new(new(code, $"the answer is not gRPC, but has the HTTP status {text}"), new Metadata { { StatusTrailer, text } });
+        return new(new(code, $"the response is not gRPC (HTTP status {text})"), new Metadata { { StatusTrailer, text } });
     }
 
     /// <summary>Gives such a response the headers of a failed gRPC call.</summary>

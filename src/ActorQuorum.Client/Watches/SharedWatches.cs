@@ -73,7 +73,7 @@ internal sealed class SharedWatches(Session session, WatchBuffers buffers)
     private static void ThrowIfTooLong(KeyInterval keys)
     {
         if (keys.Start.Length + keys.RangeEnd.Length > MaxKeyBytes)
-            throw new QuorumException(QuorumError.TooLarge, $"the keys of a watch can have {MaxKeyBytes} bytes together; use shorter ones");
+            throw new QuorumException(QuorumError.TooLarge, $"a watch's start and end keys exceed {MaxKeyBytes} bytes; use shorter keys");
     }
 
     private static List<StoreChanges> ToChanges(WatchResponse response) =>

@@ -13,8 +13,8 @@ internal static class WatchErrors
         {
             return new(
                 QuorumError.Overloaded,
-                $"{endpoint.Address} has no room for another watch. Watches can take a quarter of its limits.client-memory, and a client "
-                + "can have 400,000. Raise that setting, or watch a prefix instead of single keys");
+                $"{endpoint.Address} cannot accept another watch, because watches are limited to a quarter of its limits.client-memory "
+                + "and to 400,000 per client. Raise that setting, or watch a prefix instead of single keys");
         }
 
         cause ??= new CallFailedException(CallFailure.Refused, reason) { Address = endpoint.Address };
@@ -26,7 +26,7 @@ internal static class WatchErrors
         new(QuorumError.NoLeader, $"no node can resume the watch at revision {revision}; last error: {outage.Message}.", outage);
 
     public static CallFailedException Silent(Endpoint endpoint) =>
-        new(CallFailure.AnswerLost, "the node does not answer") { Address = endpoint.Address };
+        new(CallFailure.AnswerLost, "the node is not responding") { Address = endpoint.Address };
 
     /// <summary>Describes the end of a stream whose watches can resume.</summary>
     public static CallFailedException Interrupted(Endpoint endpoint, Exception? error)

@@ -56,7 +56,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three)
         var write = await CliAsync(proxy.Address, "put", "cut", "after");
 
         write.ExitCode.ShouldBe(4, write.ToString());
-        write.Errors.ShouldMatch($@"^aq: outcome unknown: {proxy.Address}: no answer within [\d.]+ s, despite retries \(the last one: ");
+        write.Errors.ShouldMatch($@"^aq: outcome unknown: {proxy.Address}: no response within [\d.]+ s, despite retries \(last error: ");
         write.Errors.ShouldEndWith("The write may take effect, now or later: read the key before you retry.");
         proxy.Cuts.ShouldBeGreaterThan(1);
         (await _cluster.Nodes[0].RangeAsync(new() { Key = ByteString.CopyFromUtf8("cut") })).Kvs.Sum(pair => pair.Version)
@@ -95,7 +95,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three)
 
         var status = await CliAsync($"{_cluster.Nodes[0].ClientAddress},{silent.Address}", "status", "--timeout", "5s", "-o", "simple");
         status.ExitCode.ShouldBe(0);
-        status.Output.Split('\n')[1].ShouldMatch($@"^{silent.Address}, , no answer in [\d.]+ s, , , , , ,$");
+        status.Output.Split('\n')[1].ShouldMatch($@"^{silent.Address}, , no response in [\d.]+ s, , , , , ,$");
     }
 
     [Theory]

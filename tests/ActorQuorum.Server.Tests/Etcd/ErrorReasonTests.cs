@@ -28,7 +28,7 @@ public sealed class ErrorReasonTests
     {
         var damage = new CallFailedException(CallFailure.NoQuorum, $"etcdserver: request timed out: {EtcdErrors.IndexDamaged}");
 
-        ClientGateway.FormatMessage(QuorumError.NoLeader, damage).ShouldStartWith("damaged index: ");
+        ClientGateway.FormatMessage(QuorumError.NoLeader, damage).ShouldStartWith("corrupt index: ");
     }
 
     [Fact]

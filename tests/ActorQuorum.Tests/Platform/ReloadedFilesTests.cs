@@ -69,7 +69,7 @@ public sealed class ReloadedFilesTests : IDisposable
         await first.InTime();
         files.RefreshAsync().IsCompleted.ShouldBeTrue();
         _time.Advance(4 * s_checkPeriod);
-        files.Failure.ShouldNotBeNull().ShouldContain("does not answer");
+        files.Failure.ShouldNotBeNull().ShouldContain("is not responding");
         disk.Set();
         await Eventually.ShouldBeAsync(() => files is { Loaded: "newer", Failure: null }, "the file is loaded");
 
