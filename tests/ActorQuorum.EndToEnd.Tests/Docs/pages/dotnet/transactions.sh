@@ -1,0 +1,3 @@
+# shellcheck shell=bash
+one_node
+run csharp-1 'counter = 10$'
