@@ -25,7 +25,7 @@ internal static class MetricReference
         return
         [
             Table("The node and its server", served, "instrument | Prometheus", f => $"`{f.Name}` | `{PrometheusText.GetName(f)}`"),
-            Table("A node of the constant election", scopes["voting"], "instrument", f => $"`{f.Name}`"),
+            Table("A node of the broadcast election", scopes["voting"], "instrument", f => $"`{f.Name}`"),
             Table("Series with etcd's names", derived, "Prometheus", f => $"`{PrometheusText.GetName(f)}`"),
         ];
     }

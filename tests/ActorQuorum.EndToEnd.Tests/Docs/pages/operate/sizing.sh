@@ -1,0 +1,3 @@
+# shellcheck shell=bash
+one_node
+when_ready can_write

@@ -1,0 +1,3 @@
+# shellcheck shell=bash
+one_node
+eventually aq doctor
