@@ -1,0 +1,7 @@
+# shellcheck shell=bash
+# shellcheck source=/dev/null
+source "$(repository)/tests/ActorQuorum.EndToEnd.Tests/Docs/journal-setup.sh"
+one_node
+import_deposits Bank
+run 'journal erase' 'Events: 2'
+run csharp-1 'events: 1,'

@@ -1,0 +1,30 @@
+# shellcheck shell=bash
+# shellcheck source=/dev/null
+source "$(repository)/tests/ActorQuorum.EndToEnd.Tests/Docs/journal-setup.sh"
+total_is() { aq get deposits/total | grep -w "$1"; }
+status_has() { aq journal projections -o simple | grep -- "$1"; }
+is_healthy() { curl 127.0.0.1:5000/projections | grep -x Healthy; }
+
+one_node
+import_deposits csharp-1
+HOME=$PWD start csharp-1 app 'Application started'
+eventually total_is 250
+eventually is_healthy
+run /projections
+run 'journal projections'
+
+# An event of another class makes the handler throw.
+event_line alice 3 'System.Object, System.Private.CoreLib' 1 >failing.jsonl
+aq journal import failing.jsonl
+eventually status_has "event 3 of 'alice'"
+run 'journal projections'
+confirm --skip
+run --skip
+eventually is_healthy
+
+run --stop
+curl 127.0.0.1:5000/ready || fail 'a stopped projection fails the readiness probe'
+confirm --rebuild
+run --rebuild
+eventually total_is 200
+for option in --from --continue --remove; do confirm $option; run $option; done
