@@ -1,12 +1,10 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Tests.Common;
-using Microsoft.CodeAnalysis;
-using Microsoft.CodeAnalysis.CSharp;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.Docs;
 
-/// <summary>Runs the commands and C# programs of each page in order. <c>pages.sh</c> has the setup and the exceptions.</summary>
+/// <summary>Runs the commands and C# programs of each page in order. The folder <c>pages</c> has their setups.</summary>
 public abstract class PageRunTests(ITestOutputHelper output)
 {
     /// <summary>A private network lets a page use its own addresses and ports. All of its processes end with the script.</summary>
@@ -14,7 +12,7 @@ public abstract class PageRunTests(ITestOutputHelper output)
 
     private static readonly string[] s_tools = ["unshare", "ip", "script", "curl", "etcdctl"];
 
-    /// <summary>Splits the pages into three parts, because only classes run in parallel. CI runs the first.</summary>
+    /// <summary>Splits the pages into three parts, because only classes run in parallel.</summary>
     public static TheoryData<string> GetPages(string part) =>
     [
         .. Page.All.Where(page => !page.Blocks.Any(block => block.IsPartOfProject))
@@ -33,7 +31,7 @@ public abstract class PageRunTests(ITestOutputHelper output)
         var probe = await CliProcess.RunAsync(CliProcess.StartProgram("unshare", [.. s_isolation, "true"]));
         Skip.If(probe.ExitCode != 0, $"The test needs Linux namespaces: {probe.Errors}");
         using var folder = new ScratchFolder();
-        await File.WriteAllLinesAsync(Path.Combine(folder.Path, "steps"), ExtractSteps(name, folder));
+        PageSteps.Write(name, folder);
         var script = Path.Combine(Repository.Root, "tests", "ActorQuorum.EndToEnd.Tests", "Docs", "run-page.sh");
 
         await using var run =
@@ -44,33 +42,6 @@ public abstract class PageRunTests(ITestOutputHelper output)
 
         run.ExitCode.ShouldBe(0, run.ToString());
         output.WriteLine(run.Output);
-    }
-
-    /// <summary>Saves each block to a file such as <c>hocon-1</c>, and returns a shell line for each command and program.</summary>
-    private static List<string> ExtractSteps(string run, ScratchFolder folder)
-    {
-        List<string> steps = [];
-        Dictionary<string, int> counts = [];
-
-        // A snippet that is copied from a test runs as part of that test.
-        foreach (var block in new Page(run.Split('#')[0]).Blocks.Where(block => block.Run == run && block.Source.Length == 0))
-        {
-            counts[block.Language] = counts.GetValueOrDefault(block.Language) + 1;
-            var name = $"{block.Language}-{counts[block.Language]}";
-            var file = folder.Write(name, block.Text);
-            if (block.Language == "csharp" && Snippet.Compile(block.Text) is { Options.OutputKind: OutputKind.ConsoleApplication } program)
-            {
-                program.WithAssemblyName(name).Emit($"{file}.dll").Success.ShouldBeTrue($"{block.Place} does not compile");
-                File.Copy(Path.ChangeExtension(CliProcess.Library, "runtimeconfig.json"), $"{file}.runtimeconfig.json");
-                steps.Add($"dotnet {name}.dll");
-            }
-            else if (!block.Text.StartsWith("#!", StringComparison.Ordinal))
-            {
-                steps.AddRange(block.Commands);
-            }
-        }
-
-        return steps;
     }
 
     [Trait("Length", "medium")]

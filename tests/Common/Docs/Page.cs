@@ -37,6 +37,7 @@ internal sealed partial record Page(string Name)
                     block = new($"{Name}:{number}", fence.Groups["language"].Value, fence.Groups["indent"].Length, [])
                     {
                         Source = fence.Groups["source"].Value,
+                        IsCheckedOutput = fence.Groups["output"].Success,
                         Run = run,
                     };
                 }
@@ -71,7 +72,7 @@ internal sealed partial record Page(string Name)
     private static IEnumerable<string> FilesIn(string folder) =>
         Directory.EnumerateFiles(Path.Combine(Repository.Root, folder), "*.md", SearchOption.AllDirectories);
 
-    [GeneratedRegex(@"^(?<indent> *)```(?<language>\w*)( source=(?<source>\S+))?")]
+    [GeneratedRegex(@"^(?<indent> *)```(?<language>\w*)( source=(?<source>\S+))?(?<output> output)?")]
     private static partial Regex Fence();
 
     [GeneratedRegex(@"^<!-- run: (?<name>\w+) -->$")]
@@ -92,6 +93,9 @@ internal sealed record CodeBlock(string Place, string Language, int Indent, List
 {
     /// <summary>The file that the block was copied from, given as <c>source=PATH</c> after the language; otherwise empty.</summary>
     public string Source { get; init; } = "";
+
+    /// <summary>Whether the word <c>output</c> follows the language, so that the page's commands must print the lines shown.</summary>
+    public bool IsCheckedOutput { get; init; }
 
     /// <summary>Blocks with the same value run together: the page's name, and <c>#NAME</c> after a comment <c>run: NAME</c>.</summary>
     public string Run { get; init; } = "";
