@@ -61,7 +61,7 @@ try {
     dotnet new console -o program
     dotnet add program package ActorQuorum --version $Version
     Set-Content program/Program.cs (Get-Block csharp)
-    Assert-Output 'hello, from the Leader n1' (dotnet run --project program)
+    Assert-Output 'The report is done, and the leader is n1.' (dotnet run --project program)
 
     Get-ChildItem "$root/samples/PartitionTests" -File | Copy-Item -Destination tests
     Set-Content tests/PartitionTests.csproj (Get-Content tests/PartitionTests.csproj).Replace('*-*', $Version)

@@ -31,11 +31,11 @@ public sealed class PackageTests : IDisposable
             </Project>
             """);
         File.Copy(In(Repository.Root, "samples/QuickStart/Program.cs"), In(shop, "Program.cs"), overwrite: true);
-        (await DotnetAsync("run", "--project", shop)).ShouldBe("hello, from the Leader n1");
+        (await DotnetAsync("run", "--project", shop)).ShouldBe("The report is done, and the leader is n1.");
 
         await DotnetAsync("publish", shop, "--use-current-runtime", "-p:PublishTrimmed=true", "-o", In("trimmed"));
         var trimmed = await CliProcess.RunAsync(CliProcess.StartProgram(In("trimmed/shop")));
-        trimmed.Output.Trim().ShouldBe("hello, from the Leader n1", trimmed.ToString());
+        trimmed.Output.Trim().ShouldBe("The report is done, and the leader is n1.", trimmed.ToString());
 
         // This server is older than the program's node.
         await PackAsync(feed, "0.0.0-older");

@@ -158,7 +158,7 @@ public sealed class SampleTests : IAsyncLifetime
 
         var sample = Programs.Start("QuickStart");
         (await sample.WaitForExitAsync()).ShouldBe(0, sample.ToString());
-        sample.Output.Trim().ShouldBe("hello, from the Leader n1");
+        sample.Output.Trim().ShouldBe("The report is done, and the leader is n1.");
     }
 
     private static long GetToken(CliProcess node) => node.Output.Split('\n')
