@@ -8,6 +8,10 @@ internal sealed class IdentityLog(ILogger logger, string self, Func<MemberId, st
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
+
+    /// <summary>Members that are started by hand come up a few seconds apart, so only a longer wait suggests a mistake.</summary>
+    private static readonly TimeSpan RemedyDelay = TimeSpan.FromSeconds(10);
+
     private TimeSpan _next = Timeout;
     private bool _couldVote;
 
@@ -21,21 +25,31 @@ internal sealed class IdentityLog(ILogger logger, string self, Func<MemberId, st
         else if (now >= _next)
         {
             _next = now + Period;
-            LogReason(core);
+            LogReason(core, now);
         }
     }
 
-    private void LogReason(RaftCore core)
+    private void LogReason(RaftCore core, TimeSpan now)
     {
-        var missingFounders = core.UnknownFounders;
         if (core.IsReplaced || !core.Leader.IsNone)
+        {
             logger.LogInformation(
                 "{Node} has a new data directory, and cannot vote until a majority of the other members has accepted it", self);
-        else if (!missingFounders.IsEmpty)
-            logger.LogInformation(
-                "{Node} is waiting for {Missing}: the first start needs all members, later starts need a majority. "
-                + "If they already run as a cluster without this node, add it with `aq member add`, and restart it with --join HOST:PORT "
-                + "(`aq etcd`: with --initial-cluster-state existing)",
-                self, string.Join(", ", missingFounders.Select(nameOf)));
+            return;
+        }
+
+        if (core.UnknownFounders.IsEmpty) return;
+        var missing = string.Join(", ", core.UnknownFounders.Select(nameOf));
+        if (now < RemedyDelay)
+        {
+            logger.LogInformation("{Node} is waiting for {Missing}, because the first start of a cluster needs all members", self, missing);
+            return;
+        }
+
+        logger.LogInformation(
+            "{Node} is waiting for {Missing}, because the first start of a cluster needs all members. Start them, or check their "
+            + "addresses. If they already run as a cluster without this node, add it with `aq member add`, and restart it with "
+            + "--join HOST:PORT (`aq etcd`: with --initial-cluster-state existing)",
+            self, missing);
     }
 }
