@@ -8,7 +8,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Adds a quorum to an actor system that Akka.Hosting creates.</summary>
+/// <summary>Connects an actor system that Akka.Hosting creates to ActorQuorum.</summary>
 public static class QuorumHostingExtensions
 {
     /// <summary>
@@ -27,7 +27,8 @@ public static class QuorumHostingExtensions
         builder.WithNode(new QuorumSetup(node));
 
     /// <summary>
-    /// Connects the actor system to a quorum outside this process. Leases are supported, but quorum singletons and health checks are not.
+    /// Connects the actor system to an ActorQuorum cluster through a client. Leases are supported, but quorum singletons and health checks
+    /// are not.
     /// </summary>
     /// <param name="builder">The builder.</param>
     /// <param name="store">The store of a <c>QuorumClient</c>. Dispose the client after the actor system has terminated.</param>
@@ -39,7 +40,7 @@ public static class QuorumHostingExtensions
     }
 
     /// <summary>
-    /// Adds a lease backed by the quorum. Pass the same options to <c>LeaseMajorityOption</c>, <c>ClusterSingletonOptions</c> and
+    /// Adds a lease backed by ActorQuorum. Pass the same options to <c>LeaseMajorityOption</c>, <c>ClusterSingletonOptions</c> and
     /// <c>ShardOptions</c>. You must also call <c>WithQuorum</c>.
     /// </summary>
     /// <param name="builder">The builder.</param>
@@ -53,7 +54,7 @@ public static class QuorumHostingExtensions
     }
 
     /// <summary>
-    /// Adds a lease backed by the quorum. See <see cref="WithQuorumLease(AkkaConfigurationBuilder, QuorumLeaseOptions?)"/> for details.
+    /// Adds a lease backed by ActorQuorum. See <see cref="WithQuorumLease(AkkaConfigurationBuilder, QuorumLeaseOptions?)"/> for details.
     /// </summary>
     /// <param name="builder">The builder.</param>
     /// <param name="configure">A callback that configures the lease.</param>
@@ -67,8 +68,8 @@ public static class QuorumHostingExtensions
     }
 
     /// <summary>
-    /// Runs an actor only on the quorum's leader, and registers a proxy on every node that forwards messages to it. If the leader
-    /// crashes, the new leader starts the actor in about a second. The node must be embedded in this process.
+    /// Runs an actor only in the process whose node is the Raft leader, and registers a proxy on every node that forwards messages to it.
+    /// If the leader crashes, the new leader starts the actor in about a second. The node must be embedded in this process.
     /// </summary>
     /// <remarks>
     /// The actor is stopped when its node loses leadership. A process that resumes after a pause can still finish the actor's current
@@ -79,7 +80,7 @@ public static class QuorumHostingExtensions
     /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the singleton, unique in the actor system.</param>
     /// <param name="props">
-    /// Creates the props each time the singleton starts. The last argument is the fencing token, which increases with each new leader.
+    /// Creates the props each time the singleton starts. The last argument is the fencing token, which is the Raft term.
     /// </param>
     /// <returns>The same builder.</returns>
     public static AkkaConfigurationBuilder WithQuorumSingleton<TKey>(

@@ -35,7 +35,7 @@ public static class ActorQuorumBuilderExtensions
 
     /// <summary>Keeps the node's data between runs.</summary>
     /// <param name="builder">The builder of the resource.</param>
-    /// <param name="path">The directory. A relative path begins at the app host's folder.</param>
+    /// <param name="path">The directory. A relative path is resolved against the app host's folder.</param>
     /// <returns>The same builder.</returns>
     public static IResourceBuilder<ActorQuorumResource> WithDataDirectory(this IResourceBuilder<ActorQuorumResource> builder, string path)
     {

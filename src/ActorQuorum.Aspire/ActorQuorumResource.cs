@@ -9,7 +9,7 @@ public sealed class ActorQuorumResource : ExecutableResource, IResourceWithConne
     internal ActorQuorumResource(string name, string command, string workingDirectory)
         : base(name, command, workingDirectory) => ClientEndpoint = new(this, ClientEndpointName);
 
-    /// <summary>The endpoint for clients, which also has the web page.</summary>
+    /// <summary>The endpoint for clients, which also serves the web page.</summary>
     public EndpointReference ClientEndpoint { get; }
 
     /// <summary>The connection string for <c>AddQuorumClient</c>.</summary>

@@ -37,7 +37,7 @@ internal sealed class Acquisition(string description, bool isStrict, Func<TimeSp
     private void Check(TimeSpan timeout)
     {
         if (!isStrict || timeout == Timeout.InfiniteTimeSpan || timeout.TotalMilliseconds is >= 0 and <= int.MaxValue) return;
-        throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "Use a time from zero to 24 days, or Timeout.InfiniteTimeSpan.");
+        throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "Use a timeout from 0 to 24 days, or Timeout.InfiniteTimeSpan.");
     }
 
     private async Task<QuorumDistributedLockHandle?> TakeCheckedAsync(TimeSpan timeout, CancellationToken cancellationToken) =>

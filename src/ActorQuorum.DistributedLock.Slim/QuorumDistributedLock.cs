@@ -22,7 +22,7 @@ public sealed class QuorumDistributedLock : IDistributedLock
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The handle. Dispose it to release the lock.</returns>
     /// <exception cref="TimeoutException">The lock did not become free within the timeout.</exception>
-    /// <exception cref="QuorumException">The cluster did not answer. The lock is not held.</exception>
+    /// <exception cref="QuorumException">The cluster did not respond. The lock is not held.</exception>
     public ValueTask<QuorumDistributedLockHandle> AcquireAsync(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         new(_lock.TakeAsync(timeout, cancellationToken));
@@ -31,7 +31,7 @@ public sealed class QuorumDistributedLock : IDistributedLock
     /// <param name="timeout">How long to wait for the lock.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A handle that releases the lock when disposed, or null if the lock did not become free.</returns>
-    /// <exception cref="QuorumException">The cluster did not answer. The lock is not held.</exception>
+    /// <exception cref="QuorumException">The cluster did not respond. The lock is not held.</exception>
     public ValueTask<QuorumDistributedLockHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         new(_lock.TryTakeAsync(timeout, cancellationToken));

@@ -7,7 +7,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds locks to a program that uses dependency injection.</summary>
+/// <summary>Adds locks to an application that uses dependency injection.</summary>
 public static class QuorumLockServiceCollectionExtensions
 {
     /// <summary>Adds <see cref="QuorumLocks"/> and DistributedLock's providers of locks, semaphores and reader-writer locks.</summary>

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Voting;
 
-/// <summary>The reason why a node left the constant election without being asked to.</summary>
+/// <summary>The reason why a node left the broadcast election without being asked to.</summary>
 public enum VotingEnd
 {
     /// <summary>The node is not part of a majority, and is configured to stop in that case.</summary>
@@ -10,7 +10,7 @@ public enum VotingEnd
     NameTaken,
 }
 
-/// <summary>Thrown when a node leaves the constant election without being asked to.</summary>
+/// <summary>Thrown when a node leaves the broadcast election without being asked to.</summary>
 public sealed class VotingEndedException : Exception
 {
     /// <summary>Creates the exception.</summary>

@@ -16,7 +16,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>A node that runs in this process and takes part in the constant election (docs/start/elect-a-master.md).</summary>
+/// <summary>A node that runs in this process and takes part in the broadcast election (docs/start/elect-a-master.md).</summary>
 public sealed partial class VotingNode : IAsyncDisposable
 {
     private readonly RealEnvironment _environment;

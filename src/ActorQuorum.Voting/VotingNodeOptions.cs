@@ -4,7 +4,7 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>The settings of a node in the constant election. <c>reference.conf</c> explains each default.</summary>
+/// <summary>The settings of a node in the broadcast election. <c>reference.conf</c> explains each default.</summary>
 public sealed partial record VotingNodeOptions
 {
     /// <summary>

@@ -113,7 +113,7 @@ internal static class VotingStartup
             throw new ArgumentException($"the broadcast port {options.BroadcastPort} is invalid; use 1 to 65535.", nameof(options));
         if (options.FirstPause <= TimeSpan.Zero || options.MaxPause < options.FirstPause)
             throw new ArgumentException(
-                "the first pause between announcements must be positive, and must not exceed the longest pause.", nameof(options));
+                "FirstPause, the first pause between announcements, must be positive and must not exceed MaxPause.", nameof(options));
         if (options.AdvertisedAddress is { } advertised && !IsReachable(advertised))
             throw new ArgumentException(
                 $"no node can connect to the advertised address \"{advertised}\"; "

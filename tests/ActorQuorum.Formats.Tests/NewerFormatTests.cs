@@ -83,8 +83,8 @@ public sealed class NewerFormatTests
         using var example = new Example("88709988/backup");
         VersionEdit.All[what].Apply(example.Root, withChecksums: false);
 
-        (await Aq.ShouldFailAsync("snapshot", "status", example.Backup)).ShouldContain("is damaged");
-        (await Aq.ShouldFailAsync("snapshot", "restore", example.Backup, "-c", example.GetConfig("n1"))).ShouldContain("is damaged");
+        (await Aq.ShouldFailAsync("snapshot", "status", example.Backup)).ShouldContain("is corrupt");
+        (await Aq.ShouldFailAsync("snapshot", "restore", example.Backup, "-c", example.GetConfig("n1"))).ShouldContain("is corrupt");
     }
 
     [Fact]
@@ -119,7 +119,7 @@ public sealed class NewerFormatTests
         using var example = new Example("88709988/vote");
         var path = VersionEdit.All["epoch"].Apply(example.Root, withChecksums: false);
 
-        Should.Throw<DataDirectoryException>(() => OpenEpoch(path)).Message.ShouldContain("is damaged");
+        Should.Throw<DataDirectoryException>(() => OpenEpoch(path)).Message.ShouldContain("is corrupt");
     }
 
     private static void OpenEpoch(string path) =>
@@ -132,6 +132,7 @@ public sealed class NewerFormatTests
         message.ShouldContain(edit.Problem);
         message.ShouldContain("Use that version or a later one");
         message.ShouldNotContain("damage");
+        message.ShouldNotContain("corrupt");
     }
 
     /// <summary>Adds what a normal start would remove: a torn write, temporary files, and the files of an unfinished era.</summary>

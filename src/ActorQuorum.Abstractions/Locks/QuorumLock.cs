@@ -26,7 +26,8 @@ public sealed class QuorumLock : IAsyncDisposable
     /// <summary>The name of the lock.</summary>
     public string Name { get; }
 
-    /// <summary>A number that increases with each new holder. Those who share a lock get theirs in the order of arrival.</summary>
+    /// <summary>The fencing token: the revision at which this holder joined the lock's queue. It is higher for each new holder.</summary>
+    /// <remarks>Holders of a semaphore or a read lock get their tokens in the order of arrival, so those tokens cannot fence.</remarks>
     public long FencingToken { get; }
 
     /// <summary>

@@ -14,20 +14,20 @@ public sealed record QuorumLockOptions
     private static readonly string s_defaultHolder = $"{Environment.MachineName}, process {Environment.ProcessId}";
 
     /// <summary>
-    /// How long locks remain held after their process crashes or loses its connection to the cluster. The default is 10 seconds.
-    /// The value must be between 2 seconds and 1 day.
+    /// The TTL of the locks' lease, which is how long locks remain held after their process crashes or loses its connection to the cluster.
+    /// The default is 10 seconds. The value must be between 2 seconds and 1 day.
     /// </summary>
     public TimeSpan TimeToLive
     {
         get => Command?.TimeToLive ?? field;
         init => field = value >= s_minTimeToLive && value <= s_maxTimeToLive
             ? value
-            : throw new ArgumentOutOfRangeException(nameof(value), value, "The time to live of locks must be between 2 seconds and 1 day.");
+            : throw new ArgumentOutOfRangeException(nameof(value), value, "The TTL of locks must be between 2 seconds and 1 day.");
     } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The holder name shown on the web page and by <c>aq lock</c>, up to 256 characters long. The default is the machine name and
-    /// the process id.
+    /// The holder name shown on the web page and by <c>aq lock</c>, up to 256 characters long. The default is the machine name and the
+    /// process ID.
     /// </summary>
     public string Holder
     {
@@ -39,15 +39,15 @@ public sealed record QuorumLockOptions
     } = s_defaultHolder;
 
     /// <summary>
-    /// How long locks are still renewed while the thread pool is blocked. They then end with their <see cref="TimeToLive"/>, so that a
-    /// process that can work gets them. The default is 45 seconds. The value must be between zero and 1 day.
+    /// How long locks are still renewed while the thread pool is blocked. After this time, they expire with their <see cref="TimeToLive"/>,
+    /// so that a healthy process can acquire them. The default is 45 seconds. The value must be between zero and 1 day.
     /// </summary>
     public TimeSpan MaxStall
     {
         get;
         init => field = value >= TimeSpan.Zero && value <= s_maxTimeToLive
             ? value
-            : throw new ArgumentOutOfRangeException(nameof(value), value, "The longest stall must be between zero and 1 day.");
+            : throw new ArgumentOutOfRangeException(nameof(value), value, "MaxStall must be between zero and 1 day.");
     } = DefaultMaxStall;
 
     /// <summary>The arguments of <c>aq</c>, which have no such limits. Its first key is NAME/LEASE, as scripts expect.</summary>

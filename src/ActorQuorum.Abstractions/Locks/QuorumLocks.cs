@@ -9,7 +9,9 @@ namespace ActorQuorum.Locks;
 /// no more keep-alives than a single lock. The locks are compatible with <c>aq lock</c> and <c>etcdctl lock</c>.
 /// </summary>
 /// <remarks>
-/// The locks <c>a</c> and <c>a/b</c> are independent, and a data key such as <c>a/1</c> does not block the lock <c>a</c>.
+/// Create one instance for the whole application. Locks are not reentrant, so a second request for the same name waits even in the process
+/// that holds the lock. The locks <c>a</c> and <c>a/b</c> are independent, and a data key such as <c>a/1</c> does not block the lock
+/// <c>a</c>.
 /// </remarks>
 public sealed class QuorumLocks : IAsyncDisposable, IDisposable
 {
@@ -53,7 +55,10 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
 
     /// <summary>Tries to acquire a lock within the specified time.</summary>
     /// <param name="name">The name of the lock.</param>
-    /// <param name="wait">How long to wait for the lock to become free. Requests to the cluster have a separate timeout.</param>
+    /// <param name="wait">
+    /// How long to wait for the lock to become free. With the default of zero, the call does not wait. Requests to the cluster have a
+    /// separate timeout, so the call can take longer if a node hangs.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The lock, or null if it did not become free in time. Dispose the lock to release it.</returns>
     /// <exception cref="ArgumentException">The name is empty or too long.</exception>
@@ -61,8 +66,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     public Task<QuorumLock?> TryAcquireAsync(string name, TimeSpan wait = default, CancellationToken cancellationToken = default) =>
         TryAcquireAsync(name, LockSharing.None, wait, cancellationToken);
 
-    /// <summary>Acquires a lock together with other readers. <see cref="AcquireAsync"/> acquires it as a writer.</summary>
-    /// <remarks>A reader waits for the writers that came before it, even if they are waiting too.</remarks>
+    /// <summary>Acquires a read lock, which is shared with other readers. <see cref="AcquireAsync"/> acquires the write lock.</summary>
+    /// <remarks>A reader waits for the writers that came before it, even if those writers are still waiting.</remarks>
     /// <inheritdoc cref="AcquireAsync"/>
     public async Task<QuorumLock> AcquireReadAsync(string name, CancellationToken cancellationToken = default) =>
         (await TryAcquireReadAsync(name, Timeout.InfiniteTimeSpan, cancellationToken).AnyContext())!;
@@ -72,24 +77,28 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     public Task<QuorumLock?> TryAcquireReadAsync(string name, TimeSpan wait = default, CancellationToken cancellationToken = default) =>
         TryAcquireAsync(name, LockSharing.AmongReaders, wait, cancellationToken);
 
-    /// <summary>Acquires one place of a semaphore, waiting until one is free.</summary>
+    /// <summary>Acquires a slot of a semaphore, waiting until one is free.</summary>
     /// <param name="name">The name of the semaphore.</param>
-    /// <param name="maxCount">The number of places. If an earlier holder or waiter has passed a lower one, that applies.</param>
+    /// <param name="maxCount">
+    /// The number of slots. If an earlier holder or waiter has passed a lower number, the lower number applies.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The place. Dispose it to release it.</returns>
-    /// <exception cref="ArgumentException">The name is empty or too long, or the number is not positive.</exception>
-    /// <exception cref="QuorumException">The cluster did not respond. No place is held.</exception>
+    /// <returns>The slot. Dispose it to release it.</returns>
+    /// <exception cref="ArgumentException">The name is empty or too long, or the number of slots is not positive.</exception>
+    /// <exception cref="QuorumException">The cluster did not respond. No slot is held.</exception>
     public async Task<QuorumLock> AcquireSemaphoreAsync(string name, int maxCount, CancellationToken cancellationToken = default) =>
         (await TryAcquireSemaphoreAsync(name, maxCount, Timeout.InfiniteTimeSpan, cancellationToken).AnyContext())!;
 
-    /// <summary>Tries to acquire one place of a semaphore within the specified time.</summary>
+    /// <summary>Tries to acquire a slot of a semaphore within the specified time.</summary>
     /// <param name="name">The name of the semaphore.</param>
-    /// <param name="maxCount">The number of places. If an earlier holder or waiter has passed a lower one, that applies.</param>
-    /// <param name="wait">How long to wait for a free place.</param>
+    /// <param name="maxCount">
+    /// The number of slots. If an earlier holder or waiter has passed a lower number, the lower number applies.
+    /// </param>
+    /// <param name="wait">How long to wait for a free slot.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The place, or null if none became free in time. Dispose it to release it.</returns>
-    /// <exception cref="ArgumentException">The name is empty or too long, or the number is not positive.</exception>
-    /// <exception cref="QuorumException">The cluster did not respond. No place is held.</exception>
+    /// <returns>The slot, or null if none became free in time. Dispose it to release it.</returns>
+    /// <exception cref="ArgumentException">The name is empty or too long, or the number of slots is not positive.</exception>
+    /// <exception cref="QuorumException">The cluster did not respond. No slot is held.</exception>
     public Task<QuorumLock?> TryAcquireSemaphoreAsync(
         string name, int maxCount, TimeSpan wait = default, CancellationToken cancellationToken = default)
     {

@@ -113,7 +113,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     public CancellationToken Lost => _lost.Token;
 
     /// <summary>Why the last keep-alive failed.</summary>
-    public string Reason { get; private set; } = "no answer to keep-alives";
+    public string Reason { get; private set; } = "no response to keep-alives";
 
     private bool IsInRealTime => _time == TimeProvider.System;
 

@@ -3,7 +3,7 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Akka;
 
-/// <summary>The settings of a node and of the program's actor system.</summary>
+/// <summary>The settings of a node and of the application's actor system.</summary>
 [Obsolete("Use NodeOptionsReader.Load for the node, and configure your actor system separately.", DiagnosticId = Obsoletion.Id)]
 public sealed class QuorumConfig
 {

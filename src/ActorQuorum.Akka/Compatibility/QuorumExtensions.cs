@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Akka;
 
-/// <summary>Starts a node that stops with the program's actor system.</summary>
+/// <summary>Starts a node that stops with the application's actor system.</summary>
 public static class QuorumExtensions
 {
     /// <summary>Starts a node in its own actor system, and publishes <see cref="RoleChanged"/> in <paramref name="system"/>.</summary>

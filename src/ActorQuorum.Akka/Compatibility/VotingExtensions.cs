@@ -5,10 +5,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Akka;
 
-/// <summary>Starts a node of a constant election that leaves when the program's actor system terminates.</summary>
+/// <summary>Starts a node of a broadcast election that leaves when the application's actor system terminates.</summary>
 public static class VotingExtensions
 {
-    [Obsolete("Use VotingNode.StartAsync, and call LeaveAsync when your program stops.", DiagnosticId = Obsoletion.Id)]
+    [Obsolete("Use VotingNode.StartAsync, and call LeaveAsync when your application stops.", DiagnosticId = Obsoletion.Id)]
     public static async Task<VotingNode> StartVoting(
         this ActorSystem system, VotingNodeOptions options, ILoggerFactory? loggers = null, CancellationToken cancellationToken = default)
     {

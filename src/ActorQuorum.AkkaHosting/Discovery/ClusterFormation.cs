@@ -8,7 +8,7 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Discovery;
 
 /// <summary>
-/// Joins the Akka.Cluster that is registered in the store, or founds it (docs/dotnet/akka-cluster.md). Two rules prevent a second
+/// Joins the Akka.Cluster that is registered in the store, or founds it (docs/reference/akka-cluster.md). Two rules prevent a second
 /// cluster. A process has a key from before it asks to join until after it has stopped. A process founds a cluster only if its key is the
 /// first one.
 /// </summary>
@@ -51,7 +51,7 @@ internal sealed class ClusterFormation : IExtension
     {
         try
         {
-            System.Log.Info("The quorum forms this Akka.Cluster, so it needs no seed nodes and no manual join");
+            System.Log.Info("ActorQuorum forms this Akka.Cluster, so it needs no seed nodes and no manual join");
             var contact = await JoinAsync().ConfigureAwait(false);
             if (_lease is { } lease) await new MemberWatch(_cluster, _keys, lease, contact).RunAsync(_stopping.Token).ConfigureAwait(false);
 
@@ -66,7 +66,7 @@ internal sealed class ClusterFormation : IExtension
         catch (Exception error)
 #pragma warning restore CA1031
         {
-            System.Log.Error(error, "Shutting down, because the quorum's cluster formation failed");
+            System.Log.Error(error, "Shutting down, because ActorQuorum's cluster formation failed");
             _ = CoordinatedShutdown.Get(System).Run(CoordinatedShutdown.ClusterJoinUnsuccessfulReason.Instance);
         }
     }
@@ -112,13 +112,13 @@ internal sealed class ClusterFormation : IExtension
         try
         {
             limit.Token.ThrowIfCancellationRequested();
-            if (isFounder) System.Log.Info("Founding the Akka.Cluster, because the quorum has no keys under {0}", _keys.Prefix);
+            if (isFounder) System.Log.Info("Bootstrapping the Akka.Cluster, because there are no member keys under {0}", _keys.Prefix);
             await (isFounder ? attempt.FoundAsync(limit.Token) : attempt.JoinAsync(limit.Token)).ConfigureAwait(false);
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)
         {
             _stopping.Token.ThrowIfCancellationRequested();
-            System.Log.Debug("Cancelling the attempt to join, because the quorum does not answer: {0}", error.Message);
+            System.Log.Debug("Cancelling the attempt to join, because ActorQuorum does not respond: {0}", error.Message);
         }
 
         return await attempt.EndAsync(_stopping.Token).ConfigureAwait(false);

@@ -38,7 +38,7 @@ internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinWait wai
                 cluster.Join(Contact.Address);
             }
 
-            await waiting.PauseAsync($"the member {Contact!.Address} does not answer", cancellationToken).ConfigureAwait(false);
+            await waiting.PauseAsync($"the member {Contact!.Address} does not respond", cancellationToken).ConfigureAwait(false);
         }
     }
 

@@ -40,7 +40,7 @@ internal sealed class MemberLease(ExtendedActorSystem system, QuorumStore store,
     private void Abort()
     {
         system.Log.Error(
-            "Aborting the actor system, because it lost its key in the quorum ({0}). Restart the process to join again", Reason);
+            "Aborting the actor system, because it lost its member key in ActorQuorum ({0}). Restart the process to join again", Reason);
         system.Abort();
     }
 }

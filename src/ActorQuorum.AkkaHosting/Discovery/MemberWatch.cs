@@ -21,7 +21,7 @@ internal sealed class MemberWatch(Cluster cluster, MemberKeys keys, MemberLease 
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         _membership.RemoveWhen(() => lease.WasAtRisk);
-        lease.AtRisk.UnsafeRegister(_ => Down($"the quorum did not renew its key ({lease.Reason})"), null);
+        lease.AtRisk.UnsafeRegister(_ => Down($"its key in ActorQuorum could not be renewed ({lease.Reason})"), null);
         while (!cluster.IsTerminated)
         {
             try
@@ -30,7 +30,7 @@ internal sealed class MemberWatch(Cluster cluster, MemberKeys keys, MemberLease 
             }
             catch (QuorumException error)
             {
-                cluster.System.Log.Debug("Could not check this member's key in the quorum, retrying: {0}", error.Message);
+                cluster.System.Log.Debug("Could not check this member's key in ActorQuorum, retrying: {0}", error.Message);
             }
 
             await Task.Delay(s_checkInterval, cancellationToken).ConfigureAwait(false);
@@ -42,7 +42,7 @@ internal sealed class MemberWatch(Cluster cluster, MemberKeys keys, MemberLease 
         if (!_isOffered)
         {
             var key = keys.GetKey(lease.Id);
-            var deleted = $"its key {key} was deleted from the quorum";
+            var deleted = $"its key {key} was deleted from ActorQuorum";
             if (!await keys.TryMarkJoinedAsync(lease.Id, cancellationToken).ConfigureAwait(false)) return deleted;
             _isOffered = true;
             lease.Hold(key, onLost: () => Down(deleted));

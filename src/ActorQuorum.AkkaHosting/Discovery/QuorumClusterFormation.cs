@@ -15,14 +15,14 @@ internal sealed class QuorumClusterFormation : ExtensionIdProvider<ClusterFormat
         if (!system.Settings.HasCluster)
         {
             throw new ConfigurationException(
-                $"The actor system '{system.Name}' uses the quorum's cluster formation without Akka.Cluster: "
+                $"The actor system '{system.Name}' uses ActorQuorum's cluster formation without Akka.Cluster: "
                 + "call WithClustering(), or set akka.actor.provider = cluster.");
         }
 
         if (config.GetStringList("akka.cluster.seed-nodes", []) is { Count: > 0 } seeds)
         {
             throw new ConfigurationException(
-                $"The actor system '{system.Name}' uses the quorum's cluster formation, but also has seed nodes ({seeds[0]}). "
+                $"The actor system '{system.Name}' uses ActorQuorum's cluster formation, but also has seed nodes ({seeds[0]}). "
                 + "They could form a second cluster: remove ClusterOptions.SeedNodes or akka.cluster.seed-nodes.");
         }
 

@@ -3,14 +3,14 @@ using Akka.Hosting;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Lets the actor systems that Akka.Hosting creates find each other through the quorum.</summary>
+/// <summary>Lets the actor systems that Akka.Hosting creates find each other through ActorQuorum.</summary>
 public static class QuorumDiscoveryHostingExtensions
 {
     /// <summary>
-    /// Makes this process join the Akka.Cluster that is registered in the quorum, or found it if there is none. You must also call
+    /// Makes this process join the Akka.Cluster that is registered in ActorQuorum, or bootstrap it if there is none. You must also call
     /// <c>WithQuorum</c> and <c>WithClustering</c>, and must not configure seed nodes.
     /// </summary>
-    /// <remarks>A member that cannot reach the quorum shuts down before a new cluster can form.</remarks>
+    /// <remarks>A member that cannot reach ActorQuorum shuts down before a new Akka.Cluster can form.</remarks>
     /// <param name="builder">The builder.</param>
     /// <param name="options">The settings, or null for the defaults.</param>
     /// <returns>The same builder.</returns>
@@ -25,7 +25,7 @@ public static class QuorumDiscoveryHostingExtensions
     }
 
     /// <summary>
-    /// Makes this process join or found the Akka.Cluster. For details, see
+    /// Makes this process join or bootstrap the Akka.Cluster. For details, see
     /// <see cref="WithQuorumClusterFormation(AkkaConfigurationBuilder, QuorumClusterFormationOptions?)"/>.
     /// </summary>
     /// <param name="builder">The builder.</param>
@@ -41,7 +41,7 @@ public static class QuorumDiscoveryHostingExtensions
     }
 
     /// <summary>
-    /// Adds an Akka.Discovery method whose entries are leased keys in the quorum, and registers this process. You must also call
+    /// Adds an Akka.Discovery method whose entries are leased keys in ActorQuorum, and registers this process. You must also call
     /// <c>WithQuorum</c>.
     /// </summary>
     /// <param name="builder">The builder.</param>

@@ -5,7 +5,7 @@ using AkkaDiscovery = Akka.Discovery.Discovery;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Options for the Akka.Discovery method that keeps its entries in the quorum. Each process registers one endpoint.</summary>
+/// <summary>Options for the Akka.Discovery method that keeps its entries in ActorQuorum. Each process registers one endpoint.</summary>
 public sealed class QuorumDiscoveryOptions : IDiscoveryOptions
 {
     /// <summary>
@@ -39,8 +39,8 @@ public sealed class QuorumDiscoveryOptions : IDiscoveryOptions
     public string? PortName { get; set; }
 
     /// <summary>
-    /// How long the entry remains after the process crashes or loses the quorum (<c>time-to-live</c>). Must be between 2 seconds and
-    /// 1 day. The default is 10 seconds.
+    /// How long the entry remains after the process crashes or loses its connection to ActorQuorum (<c>time-to-live</c>). Must be between 2
+    /// seconds and 1 day. The default is 10 seconds.
     /// </summary>
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(10);
 

@@ -14,7 +14,7 @@ namespace ActorQuorum.AkkaHosting;
 internal sealed class QuorumServiceDiscovery : ServiceDiscovery
 {
     private const int MaxEntries = 10_000;
-    private const string Place = "the quorum's section of akka.discovery";
+    private const string Place = "the ActorQuorum section of akka.discovery";
 
     private readonly QuorumStore _store;
 
@@ -53,7 +53,7 @@ internal sealed class QuorumServiceDiscovery : ServiceDiscovery
         catch (OperationCanceledException error)
         {
             throw new QuorumException(
-                QuorumError.TimedOut, $"the quorum did not list the service {service} within {timeout.TotalSeconds} s; try again", error);
+                QuorumError.TimedOut, $"ActorQuorum did not list the service {service} within {timeout.TotalSeconds} s; try again", error);
         }
     }
 }

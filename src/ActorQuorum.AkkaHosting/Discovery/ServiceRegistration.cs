@@ -34,7 +34,7 @@ internal sealed class ServiceRegistration(ActorSystem system, string service, Se
         return new LeasedKey(_store, key, endpoint.ToBytes(), timeToLive, QuorumSetup.GetLockOptions(system).Time)
         {
             Failed = error =>
-                system.Log.Warning("Cannot register this process under {0} in the quorum, retrying: {1}", _prefix, error.Message),
+                system.Log.Warning("Cannot register this process under {0} in ActorQuorum, retrying: {1}", _prefix, error.Message),
         }.KeepAsync(_stopping.Token);
     }
 }

@@ -114,7 +114,7 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
         var remaining = failingSince is { } start ? limit - _time.GetElapsedTime(start) : TimeSpan.MaxValue;
         if (remaining > TimeSpan.Zero) await Task.Delay(remaining < pause ? remaining : pause, _time, cancellationToken).AnyContext();
         if (remaining > pause) return;
-        var message = $"the quorum did not grant the lease {Uri.UnescapeDataString(name)} within {limit.TotalSeconds} s";
+        var message = $"ActorQuorum did not grant the lease {Uri.UnescapeDataString(name)} within {limit.TotalSeconds} s";
         throw _refusal is { } cause ? new LeaseTimeoutException($"{message}: {cause.Message}", cause) : new LeaseTimeoutException(message);
     }
 
@@ -136,7 +136,7 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
                 when (error is QuorumException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
             {
                 throw new LeaseTimeoutException(
-                    $"the quorum did not answer within {timeout.TotalSeconds} s, "
+                    $"ActorQuorum did not respond within {timeout.TotalSeconds} s, "
                     + $"so the lease {Uri.UnescapeDataString(name)} was not acquired",
                     error);
             }

@@ -9,13 +9,13 @@ using Akka.Coordination;
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>
-/// An Akka.Coordination lease backed by the quorum. Register it with <c>WithQuorumLease</c>. The split-brain resolver, cluster
-/// singletons and cluster sharding then create it by name.
+/// An Akka.Coordination lease backed by ActorQuorum. Register it with <c>WithQuorumLease</c>. The split-brain resolver, cluster singletons
+/// and cluster sharding then create it by name.
 /// </summary>
 /// <remarks>
 /// The owner is the actor system instance, not its address. A process that restarts on the same port must therefore wait until its
 /// old leases expire. The lease of the split-brain resolver also records the unreachable members in the store, and never goes to a
-/// recorded member (docs/dotnet/akka-cluster.md).
+/// recorded member (docs/reference/akka-cluster.md).
 /// </remarks>
 #pragma warning disable CA1001 // Akka.Coordination does not dispose leases, and the fields hold only memory.
 public sealed class QuorumLease : Lease
@@ -55,14 +55,14 @@ public sealed class QuorumLease : Lease
     public override Task<bool> Acquire() => Acquire(static _ => { });
 
     /// <summary>
-    /// Acquires the lease, or returns true if this instance already holds it. The request is retried while the quorum elects a leader.
-    /// If the current holder has stopped renewing the lease, the request waits until the lease expires.
+    /// Acquires the lease, or returns true if this instance already holds it. The request is retried while ActorQuorum elects a leader. If
+    /// the current holder has stopped renewing the lease, the request waits until the lease expires.
     /// </summary>
     /// <param name="leaseLostCallback">Called if the lease is lost later. It is not called when the lease is released.</param>
     /// <returns>
     /// True if this instance holds the lease. False if another owner holds it, or if <see cref="Release"/> was called in the meantime.
     /// </returns>
-    /// <exception cref="LeaseException">The quorum did not answer in time, or its store is full. The lease is not held.</exception>
+    /// <exception cref="LeaseException">ActorQuorum did not respond in time, or its store is full. The lease is not held.</exception>
     public override Task<bool> Acquire(Action<Exception> leaseLostCallback) => Acquire(leaseLostCallback, LeaseGate.FindOwner());
 
     /// <summary>Acquires the lease. The descendants of <paramref name="owner"/> handle messages only while it is held.</summary>
@@ -80,7 +80,7 @@ public sealed class QuorumLease : Lease
     /// <summary>Releases the lease and cancels any pending attempt by this instance to acquire it.</summary>
     /// <returns>Always true. Other owners can now acquire the lease.</returns>
     /// <exception cref="LeaseException">
-    /// The quorum did not answer in time. The lease is released once the quorum answers, or else it expires.
+    /// ActorQuorum did not respond in time. The lease is released once ActorQuorum responds, or else it expires.
     /// </exception>
     public override Task<bool> Release()
     {
@@ -160,7 +160,7 @@ public sealed class QuorumLease : Lease
         _gate.Release();
         if (!isOurs) return;
         if (pause > TimeSpan.Zero) await Task.Delay(pause, _time).AnyContext();
-        onLost(new LeaseException($"the lease {Settings.LeaseName} was lost, because the quorum did not renew it in time"));
+        onLost(new LeaseException($"the lease {Settings.LeaseName} was lost, because it could not be renewed in time"));
     }
 
     private async Task<bool> ReleaseAsync(CancellationTokenSource release, Task gateEntered)
@@ -184,7 +184,8 @@ public sealed class QuorumLease : Lease
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)
         {
-            throw new LeaseTimeoutException($"the quorum did not answer, so the lease {Settings.LeaseName} will be released later", error);
+            throw new LeaseTimeoutException(
+                $"ActorQuorum did not respond, so the lease {Settings.LeaseName} will be released later", error);
         }
         finally
         {

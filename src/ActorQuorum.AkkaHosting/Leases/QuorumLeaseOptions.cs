@@ -6,20 +6,20 @@ using Akka.Hosting.Coordination;
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>
-/// Selects the quorum-backed lease in <c>LeaseMajorityOption</c>, <c>ClusterSingletonOptions</c> and <c>ShardOptions</c>.
-/// Pass the same options to <c>WithQuorumLease</c>.
+/// Selects ActorQuorum's lease in <c>LeaseMajorityOption</c>, <c>ClusterSingletonOptions</c> and <c>ShardOptions</c>. Pass the same options
+/// to <c>WithQuorumLease</c>.
 /// </summary>
 public sealed class QuorumLeaseOptions : LeaseOptionBase
 {
     /// <summary>
-    /// How long a lease remains held after its owner crashes or loses its connection to the quorum (<c>heartbeat-timeout</c>).
-    /// Must be between 2 seconds and 1 day. The default is 5 seconds.
+    /// How long a lease remains held after its owner crashes or loses its connection to ActorQuorum (<c>heartbeat-timeout</c>). Must be
+    /// between 2 seconds and 1 day. The default is 5 seconds.
     /// </summary>
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
-    /// How long a lease operation is retried while the quorum does not answer (<c>lease-operation-timeout</c>).
-    /// The default is 3 seconds, which is longer than an election takes.
+    /// How long a lease operation is retried while ActorQuorum does not respond (<c>lease-operation-timeout</c>). The default is 3 seconds,
+    /// which is longer than an election takes.
     /// </summary>
     public TimeSpan OperationTimeout { get; set; } = TimeSpan.FromSeconds(3);
 

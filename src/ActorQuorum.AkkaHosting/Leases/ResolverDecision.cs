@@ -61,7 +61,7 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
             return false;
         }
 
-        throw new LeaseTimeoutException($"the split-brain resolver lost its lease {MaxAttempts} times, because the quorum answers slowly");
+        throw new LeaseTimeoutException($"the split-brain resolver lost its lease {MaxAttempts} times, because ActorQuorum is too slow");
     }
 
     /// <summary>
@@ -104,7 +104,8 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
             {
                 release.ThrowIfCancellationRequested();
                 throw new LeaseTimeoutException(
-                    $"the quorum did not answer within {timeout.TotalSeconds} s, so the split-brain resolver did not get its lease", error);
+                    $"ActorQuorum did not respond within {timeout.TotalSeconds} s, so the split-brain resolver did not get its lease",
+                    error);
             }
         }
 

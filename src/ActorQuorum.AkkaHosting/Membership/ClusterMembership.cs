@@ -110,7 +110,7 @@ internal sealed class ClusterMembership : IExtension
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException or InvalidOperationException)
         {
-            _system.Log.Debug("Could not check the removed members in the quorum, retrying: {0}", error.Message);
+            _system.Log.Debug("Could not check the removed members in ActorQuorum, retrying: {0}", error.Message);
         }
     }
 

@@ -8,7 +8,7 @@ using Akka.DependencyInjection;
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>
-/// Connects an actor system to a quorum. With Akka.Hosting, <c>WithQuorum</c> adds this setup. Otherwise, pass it to
+/// Connects an actor system to ActorQuorum. With Akka.Hosting, <c>WithQuorum</c> adds this setup. Otherwise, pass it to
 /// <c>ActorSystem.Create</c> together with the other setups.
 /// </summary>
 public sealed class QuorumSetup : Setup
@@ -16,7 +16,7 @@ public sealed class QuorumSetup : Setup
     private readonly Func<ActorSystem, QuorumNode>? _findNode;
     private readonly QuorumStore? _store;
 
-    /// <summary>Creates the setup for a node that the program has started.</summary>
+    /// <summary>Creates the setup for a node that the application has started.</summary>
     /// <param name="node">The node. Stop it after the actor system has terminated.</param>
     public QuorumSetup(QuorumNode node)
     {
@@ -25,8 +25,8 @@ public sealed class QuorumSetup : Setup
     }
 
     /// <summary>
-    /// Creates the setup for a program without an embedded node. Leases and persistence are supported, but quorum singletons and health
-    /// checks are not.
+    /// Creates the setup for an application without an embedded node. Leases and persistence are supported, but quorum singletons and
+    /// health checks are not.
     /// </summary>
     /// <param name="store">The store of a <c>QuorumClient</c>. Dispose the client after the actor system has terminated.</param>
     public QuorumSetup(QuorumStore store)
@@ -40,7 +40,7 @@ public sealed class QuorumSetup : Setup
     /// <summary>Uses the node that <c>AddActorQuorum</c> has added to the program's services.</summary>
     internal static QuorumSetup FromServices { get; } = new(static system =>
         DependencyResolver.For(system).Resolver.GetService<QuorumNode>()
-        ?? throw new InvalidOperationException("There is no quorum node: call services.AddActorQuorum(...) before services.AddAkka(...)."));
+        ?? throw new InvalidOperationException("No node is registered: call services.AddActorQuorum(...) before services.AddAkka(...)."));
 
     /// <summary>The settings of the leases' locks, except for the time to live.</summary>
     internal QuorumLockOptions LockOptions { get; init; } = new();

@@ -94,7 +94,7 @@ internal sealed class SingletonHost : IExtension
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)
         {
-            _system.Log.Debug("Could not hand over the quorum's leadership, retrying: {0}", error.Message);
+            _system.Log.Debug("Could not transfer the node's leadership, retrying: {0}", error.Message);
         }
     }
 

@@ -10,10 +10,11 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Shares the keys of ASP.NET Core's data protection between replicas.</summary>
 public static class QuorumDataProtectionBuilderExtensions
 {
-    /// <summary>Stores the key ring in the host's quorum, so that a cookie of one replica is valid on all.</summary>
+    /// <summary>Stores the key ring in the cluster, so that a cookie issued by one replica is valid on all replicas.</summary>
     /// <remarks>
-    /// Unless you call <c>SetApplicationName</c>, the name is that of the application, and not its folder. A reader of the keys can
-    /// forge cookies, so restrict their prefix, or add <c>ProtectKeysWithCertificate</c>.
+    /// Unless you call <c>SetApplicationName</c>, the application name is the name of the assembly, instead of ASP.NET Core's default,
+    /// which is the folder. Anyone who can read the keys can forge cookies, so restrict access to their prefix, or add
+    /// <c>ProtectKeysWithCertificate</c>.
     /// </remarks>
     /// <param name="builder">The builder from <c>AddDataProtection</c>.</param>
     /// <param name="prefix">The prefix of the keys. The default is <c>data-protection/APPLICATION/</c>.</param>

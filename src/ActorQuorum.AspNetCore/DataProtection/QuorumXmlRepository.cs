@@ -90,7 +90,7 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
         }
         catch (XmlException error)
         {
-            throw new InvalidDataException($"The key '{entry.Key}' is not an element of a key ring. Repair or delete it.", error);
+            throw new InvalidDataException($"The key '{entry.Key}' is not a valid key ring element. Repair or delete it.", error);
         }
     }
 }

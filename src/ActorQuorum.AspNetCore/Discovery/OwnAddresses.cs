@@ -17,7 +17,7 @@ internal static class OwnAddresses
         return addresses.Count > 0 && addresses.TrueForAll(address => address.IsAbsoluteUri)
             ? addresses
             : throw new InvalidOperationException(
-                $"AddQuorumRegistration finds no address{(options.Port is { } port ? $" with the port {port}" : "")} for this replica. "
+                $"AddQuorumRegistration found no address{(options.Port is { } port ? $" with the port {port}" : "")} for this replica. "
                 + "Set QuorumRegistrationOptions.Addresses to absolute URLs.");
     }
 

@@ -10,11 +10,13 @@ using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Lets the replicas of services find each other through the host's quorum.</summary>
+/// <summary>Adds service discovery that is backed by the cluster.</summary>
 public static class QuorumDiscoveryServiceCollectionExtensions
 {
     /// <summary>Makes the clients of <c>IHttpClientFactory</c> and gRPC send <c>http://NAME</c> to the live replicas in turn.</summary>
-    /// <remarks>A name without a replica goes to the other providers of .NET's service discovery: the configuration, and DNS.</remarks>
+    /// <remarks>
+    /// A name without a registered replica is passed on to the other providers of .NET's service discovery: the configuration, and DNS.
+    /// </remarks>
     /// <param name="services">The service collection.</param>
     /// <returns>The same service collection.</returns>
     public static IServiceCollection AddQuorumDiscovery(this IServiceCollection services)
@@ -35,7 +37,10 @@ public static class QuorumDiscoveryServiceCollectionExtensions
         return services.AddServiceDiscovery().ConfigureHttpClientDefaults(client => client.AddServiceDiscovery());
     }
 
-    /// <summary>Registers this replica while it serves. It leaves before its server stops, and returns after a lost lease.</summary>
+    /// <summary>
+    /// Registers this replica for service discovery while its server listens. The replica deregisters before its server stops, and
+    /// registers again if its lease is lost.
+    /// </summary>
     /// <param name="services">The service collection.</param>
     /// <param name="name">The name of the service, such as <c>shop</c>, or of one of its endpoints, such as <c>_grpc.shop</c>.</param>
     /// <param name="options">The settings, or null for the defaults.</param>
@@ -49,7 +54,8 @@ public static class QuorumDiscoveryServiceCollectionExtensions
         if (!ServiceKeys.IsName(name))
         {
             throw new ArgumentException(
-                $"'{name}' cannot name a service. Use a letter and up to 62 more letters, digits, dashes or underscores.", nameof(name));
+                $"'{name}' is not a valid service name. Use a letter, followed by up to 62 letters, digits, dashes or underscores.",
+                nameof(name));
         }
 
         HostedQuorum.AddTo(services);

@@ -57,7 +57,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
             if (state.Problem is { } problem && !hadProblem)
             {
                 _log.LogWarning(
-                    "Discovery cannot read the replicas. It keeps the {Count} that it knows, and leaves other names to DNS: {Reason}",
+                    "Service discovery cannot be updated. It keeps the {Count} known replicas, and resolves other names by DNS: {Reason}",
                     state.Entries.Count, problem.Message);
             }
 

@@ -62,7 +62,7 @@ internal sealed class ReplicaRegistration(
             using var listed = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
             var keeping = key.KeepAsync(listed.Token);
             if (await WaitForHealthAsync(isHealthy: false).ConfigureAwait(false))
-                log.LogWarning("This replica of {Service} is unhealthy, and leaves the list until it recovers", service);
+                log.LogWarning("This replica of {Service} is unhealthy, so it is deregistered until it recovers", service);
             await listed.CancelAsync().ConfigureAwait(false);
             await keeping.ConfigureAwait(false);
         }
@@ -110,8 +110,8 @@ internal sealed class ReplicaRegistration(
     private LeasedKey CreateKey(string addresses) => new(store, _key, addresses, options.TimeToLive, Scheduler.Time)
     {
         Stored = () => log.LogInformation("This replica of {Service} is registered at {Addresses}", service, addresses),
-        Lost = () => log.LogWarning("This replica of {Service} has lost its registration, and will renew it", service),
-        Failed = error => log.LogWarning("Cannot register as {Service}, and will try again: {Reason}", service, error.Message),
+        Lost = () => log.LogWarning("This replica of {Service} has lost its registration, and will register again", service),
+        Failed = error => log.LogWarning("Cannot register as {Service}, and will retry: {Reason}", service, error.Message),
         LeavingAsync = LeaveAsync,
     };
 
@@ -124,7 +124,7 @@ internal sealed class ReplicaRegistration(
         }
         catch (QuorumException error)
         {
-            log.LogWarning("This replica of {Service} stays registered until its lease ends: {Reason}", service, error.Message);
+            log.LogWarning("This replica of {Service} stays registered until its lease expires: {Reason}", service, error.Message);
         }
     }
 }

@@ -34,7 +34,7 @@ internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider servi
             return new(context.Registration.FailureStatus, error.Message);
         }
 
-        return HealthCheckResult.Healthy("A quorum answers.");
+        return HealthCheckResult.Healthy("The cluster is available.");
     }
 
     private static async Task ProbeAsync(QuorumStore store, CancellationToken cancellationToken)
@@ -61,7 +61,7 @@ internal sealed class HostLeaderCheck(HostedQuorum quorum, IServiceProvider serv
     {
         if (quorum.Node is { } node) return node.LeaderCheck.CheckHealthAsync(context, cancellationToken);
         var held = services.GetService<HeldLeaderships>() ?? throw new InvalidOperationException(
-            "Without a node, AddActorQuorumLeader follows a leader service. Add one with services.AddLeaderHostedService<T>().");
+            "Without a node, AddActorQuorumLeader needs a leader service. Add one with services.AddLeaderHostedService<T>().");
         return Task.FromResult(held.HasAny
             ? HealthCheckResult.Healthy("This replica is the leader.")
             : new(context.Registration.FailureStatus, $"{FollowerPrefix}another replica, or there is none."));

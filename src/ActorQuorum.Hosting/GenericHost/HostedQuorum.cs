@@ -33,7 +33,7 @@ internal sealed class HostedQuorum(IServiceCollection registrations, IServicePro
 
     /// <param name="user">The call that needs the client, for the error.</param>
     public QuorumClient GetClient(string user) => services.GetService<QuorumClient>() ?? throw new InvalidOperationException(
-        $"{user} needs a quorum. Add builder.AddQuorumClient(\"quorum\") for a cluster, or services.AddActorQuorum(...) for a node.");
+        $"{user} needs a client or a node. Add builder.AddQuorumClient(\"quorum\") or services.AddActorQuorum(...).");
 
     /// <inheritdoc cref="GetClient"/>
     public QuorumStore GetStore(string user) =>

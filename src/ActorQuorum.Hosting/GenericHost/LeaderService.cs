@@ -156,7 +156,7 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
         if (!stop.IsCompleted)
         {
             _log.LogWarning(
-                "{Service} is still running {Seconds} s after its cancellation. Another node can start it now. "
+                "{Service} is still running {Seconds} s after its cancellation. Another replica can start it now. "
                 + "Make it observe its cancellation token",
                 typeof(T).Name, s_stopTimeout.TotalSeconds);
         }

@@ -58,7 +58,7 @@ internal sealed class LockLeadership(
             catch (QuorumException error)
             {
                 if (error.Error != reported)
-                    log.LogWarning("Cannot wait for the lock {Lock}, and will try again: {Reason}", name, error.Message);
+                    log.LogWarning("Cannot acquire the lock {Lock}, and will retry: {Reason}", name, error.Message);
                 reported = error.Error;
                 await pauses.PauseAsync(stop).ConfigureAwait(false);
             }

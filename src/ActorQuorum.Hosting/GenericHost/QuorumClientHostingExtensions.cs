@@ -8,7 +8,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds a client of a cluster to a program that uses the generic host.</summary>
+/// <summary>Adds a client of a cluster to an application that uses the generic host.</summary>
 public static class QuorumClientHostingExtensions
 {
     /// <summary>Adds <see cref="QuorumClient"/> and its <see cref="QuorumStore"/> as singletons.</summary>
@@ -27,7 +27,7 @@ public static class QuorumClientHostingExtensions
         {
             throw new ArgumentException(
                 $"The connection string '{connection}' is missing. Set ConnectionStrings:{connection} in appsettings.json, "
-                + $"or the variable ConnectionStrings__{connection}, for example to 127.0.0.1:2391.");
+                + $"or the environment variable ConnectionStrings__{connection}, for example to 127.0.0.1:2391.");
         }
 
         Add(builder.Services, replacement ?? Follow(() => Parse(configuration)), Parse);

@@ -7,11 +7,12 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class QuorumHealthChecksBuilderExtensions
 {
     /// <summary>
-    /// Adds a readiness check, which is healthy while a quorum answers the client. A node must also have caught up with the log.
+    /// Adds a readiness check, which is healthy while a majority of the nodes responds within three seconds. An embedded node must also
+    /// have caught up with the log. The check is degraded while live settings are invalid.
     /// </summary>
     /// <param name="builder">The health checks builder.</param>
     /// <param name="name">The name of the check.</param>
-    /// <param name="failureStatus">The status while the node cannot serve requests; null for <see cref="HealthStatus.Unhealthy"/>.</param>
+    /// <param name="failureStatus">The status while the cluster is unavailable; null for <see cref="HealthStatus.Unhealthy"/>.</param>
     /// <param name="tags">The tags of the check; null for <c>ready</c>.</param>
     /// <returns>The same builder.</returns>
     public static IHealthChecksBuilder AddActorQuorum(
@@ -25,11 +26,12 @@ public static class QuorumHealthChecksBuilderExtensions
 
     /// <summary>Adds a check that is healthy only on the leader, for example to make a load balancer route requests to it.</summary>
     /// <remarks>
-    /// Without a node, the leader is a replica that runs a leader service. The check fails on all others, so map it to a separate endpoint.
+    /// In a host without a node, the check is healthy while this replica runs a leader service. It fails on all other replicas, so map it
+    /// to a separate endpoint.
     /// </remarks>
     /// <param name="builder">The health checks builder.</param>
     /// <param name="name">The name of the check.</param>
-    /// <param name="failureStatus">The status on the other nodes; null for <see cref="HealthStatus.Unhealthy"/>.</param>
+    /// <param name="failureStatus">The status on the other replicas; null for <see cref="HealthStatus.Unhealthy"/>.</param>
     /// <param name="tags">The tags of the check; null for <c>leader</c>.</param>
     /// <returns>The same builder.</returns>
     public static IHealthChecksBuilder AddActorQuorumLeader(

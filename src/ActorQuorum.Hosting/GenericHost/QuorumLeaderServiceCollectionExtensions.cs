@@ -7,24 +7,26 @@ using Microsoft.Extensions.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds work that only one replica of a program may do.</summary>
+/// <summary>Adds leader election for hosted services, so that only one replica of an application runs them.</summary>
 public static class QuorumLeaderServiceCollectionExtensions
 {
     /// <summary>Adds a hosted service that runs on one replica at a time.</summary>
     /// <remarks>
     /// <para>
     /// The replica that gets the service's lock creates <typeparamref name="T"/> in a new scope, and starts it. The service can inject a
-    /// <see cref="LeaderTerm"/>. Its token is cancelled when the lock is lost, or the host stops.
+    /// <see cref="LeaderTerm"/>. Its cancellation token is cancelled when the lock is lost or the host stops.
     /// </para>
     /// <para>
-    /// After an exception, the service restarts in a second. The delay doubles with each failure, up to one minute. A service that ignores
-    /// its token, or whose process was paused, can overlap with its successor. So use the term as a fencing token (docs/dotnet/locks.md).
+    /// After an exception, the service restarts in a second. The delay doubles with each failure, up to one minute. A service can overlap
+    /// with its successor if it ignores its cancellation token or its process is paused, so protect external systems by using
+    /// <see cref="LeaderTerm.Number"/> as a fencing token (docs/dotnet/fencing.md).
     /// </para>
     /// </remarks>
     /// <typeparam name="T">The service, usually a <see cref="BackgroundService"/>.</typeparam>
     /// <param name="services">The service collection.</param>
     /// <param name="name">
-    /// The name of the lock. By default, it is <c>leaders/APPLICATION/CLASS</c>, and a host with a node follows the node's leadership.
+    /// The name of the lock. If it is null, a host with a client uses the lock <c>leaders/APPLICATION/CLASS</c>, and a host with an
+    /// embedded node uses no lock and runs the service while that node is the Raft leader.
     /// </param>
     /// <param name="options">The settings of the lock, or null for the defaults.</param>
     /// <returns>The same service collection.</returns>

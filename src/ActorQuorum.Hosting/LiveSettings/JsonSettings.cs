@@ -1,6 +1,6 @@
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Says what a key of a quorum gives if its value is a JSON object or array.</summary>
+/// <summary>Specifies how a key whose value is a JSON object or array appears in the configuration.</summary>
 public enum JsonSettings
 {
     /// <summary>A section, exactly as the same text in <c>appsettings.json</c>.</summary>

@@ -88,7 +88,7 @@ internal sealed class OptionsShape(IDictionary<string, string?> settings, Settin
         var isFolder = name.EndsWith(':');
         if (isFolder) return null;
         if (!Converts(TypeDescriptor.GetConverter(key), ConfigurationPath.GetSectionKey(name)))
-            return (name, $"named after a value of the type {key.Name}");
+            return (name, $"named with a valid dictionary key of the type {key.Name}");
         return FindAt(name, item);
     }
 

@@ -14,7 +14,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds settings that are stored in a quorum, and that change while the program runs.</summary>
+/// <summary>Adds a configuration source whose settings are stored in the cluster, and are updated while the application runs.</summary>
 public static class QuorumConfigurationExtensions
 {
     /// <summary>Adds the keys under a prefix to the configuration. They override the earlier sources.</summary>
@@ -23,8 +23,8 @@ public static class QuorumConfigurationExtensions
     /// </remarks>
     /// <param name="builder">The host's builder.</param>
     /// <param name="prefix">With <c>settings/</c>, the key <c>settings/Shop/Title</c> is the setting <c>Shop:Title</c>.</param>
-    /// <param name="optional">Whether the program starts even if it cannot read the settings. They then appear later.</param>
-    /// <param name="patience">How long the start waits through an outage. By default, it waits for one request.</param>
+    /// <param name="optional">Whether the application starts even if it cannot read the settings. They then appear later.</param>
+    /// <param name="patience">How long the start waits for an unavailable cluster. By default, it waits for one request timeout.</param>
     /// <returns>The same builder.</returns>
     /// <exception cref="QuorumException">The settings cannot be read, and are not optional.</exception>
     public static IHostApplicationBuilder AddQuorumConfiguration(
@@ -35,9 +35,9 @@ public static class QuorumConfigurationExtensions
     /// path="/*[not(self::param)]"/>
     /// <param name="builder">The host's builder.</param>
     /// <param name="prefix">With <c>settings/</c>, the key <c>settings/Shop/Title</c> is the setting <c>Shop:Title</c>.</param>
-    /// <param name="json">The meaning of JSON values. Without this argument, they are sections and text.</param>
-    /// <param name="optional">Whether the program starts even if it cannot read the settings. They then appear later.</param>
-    /// <param name="patience">How long the start waits through an outage. By default, it waits for one request.</param>
+    /// <param name="json">How JSON values are read. The overload without it uses <see cref="JsonSettings.AsSectionsAndText"/>.</param>
+    /// <param name="optional">Whether the application starts even if it cannot read the settings. They then appear later.</param>
+    /// <param name="patience">How long the start waits for an unavailable cluster. By default, it waits for one request timeout.</param>
     public static IHostApplicationBuilder AddQuorumConfiguration(
         this IHostApplicationBuilder builder, string prefix, JsonSettings json, bool optional = false, TimeSpan patience = default)
     {
@@ -89,7 +89,7 @@ public static class QuorumConfigurationExtensions
     /// <param name="store">The store of a client or of a running node.</param>
     /// <param name="prefix">With <c>settings/</c>, the key <c>settings/Shop/Title</c> is the setting <c>Shop:Title</c>.</param>
     /// <param name="optional">Whether the configuration is built even if the settings cannot be read. They then appear later.</param>
-    /// <param name="patience">How long to wait through an outage. By default, it waits for one request.</param>
+    /// <param name="patience">How long to wait for an unavailable cluster. The default is one request timeout.</param>
     /// <returns>The same builder.</returns>
     public static IConfigurationBuilder AddQuorum(
         this IConfigurationBuilder builder, QuorumStore store, string prefix, bool optional = false, TimeSpan patience = default) =>
@@ -100,9 +100,9 @@ public static class QuorumConfigurationExtensions
     /// <param name="builder">The configuration's builder.</param>
     /// <param name="store">The store of a client or of a running node.</param>
     /// <param name="prefix">With <c>settings/</c>, the key <c>settings/Shop/Title</c> is the setting <c>Shop:Title</c>.</param>
-    /// <param name="json">The meaning of JSON values. Without this argument, they are sections and text.</param>
+    /// <param name="json">How JSON values are read. The overload without it uses <see cref="JsonSettings.AsSectionsAndText"/>.</param>
     /// <param name="optional">Whether the configuration is built even if the settings cannot be read. They then appear later.</param>
-    /// <param name="patience">How long to wait through an outage. By default, it waits for one request.</param>
+    /// <param name="patience">How long to wait for an unavailable cluster. The default is one request timeout.</param>
     public static IConfigurationBuilder AddQuorum(
         this IConfigurationBuilder builder, QuorumStore store, string prefix, JsonSettings json, bool optional = false,
         TimeSpan patience = default)
@@ -133,8 +133,8 @@ public static class QuorumConfigurationExtensions
     }
 
     /// <summary>
-    /// Keeps the last valid options, also while a stored setting has the wrong shape, such as a text for a list. The binder would leave
-    /// that option at its default. Call this directly after the binding, because it checks the result.
+    /// Keeps the last valid options while their settings are invalid, including a stored value of the wrong shape, such as text in place of
+    /// a list, which the binder would silently skip. Call this method directly after the binding, because it checks the binding's result.
     /// </summary>
     /// <typeparam name="TOptions">The type of the options.</typeparam>
     /// <param name="builder">The builder from <c>AddOptions</c>.</param>

@@ -46,9 +46,9 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         get
         {
             if (_lost is [var lost, ..])
-                return $"The cluster was replaced by one without settings such as '{lost.Key}'. Restore them, or restart to drop them.";
+                return $"The cluster was replaced, and lacks settings such as '{lost.Key}'. Restore them, or restart to discard them.";
             if (_names.HasRefusedDocument) return "A JSON document of the settings is invalid, so its new values are not in use.";
-            return _copy?.Current.Problem is null ? null : $"The settings under '{prefix}' cannot be read, and can be outdated.";
+            return _copy?.Current.Problem is null ? null : $"The settings under '{prefix}' cannot be read, so they may be out of date.";
         }
     }
 
@@ -80,8 +80,8 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         if (new DroppedItems(shape, merged).Find(section, options.GetType(), options, defaults) is { } incomplete)
         {
             throw new InvalidOperationException(
-                $"The options lack an item of '{prefix}{incomplete.Replace(':', '/')}'. Check that no item is repeated, "
-                + "and that each has all values that its type needs. Call KeepLastValid after the options are bound.");
+                $"An item of '{prefix}{incomplete.Replace(':', '/')}' could not be bound. Check that no item is a duplicate, "
+                + "and that each item has all values that its type needs. Call KeepLastValid after the options are bound.");
         }
     }
 
@@ -217,7 +217,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         catch (AggregateException error)
         {
             // A value that does not fit its option must not stop the change that corrects it.
-            _log.LogError(error, "The program has not accepted revision {Revision} of the settings under {Prefix}", state.Revision, prefix);
+            _log.LogError(error, "The application rejected revision {Revision} of the settings under {Prefix}", state.Revision, prefix);
         }
     }
 }

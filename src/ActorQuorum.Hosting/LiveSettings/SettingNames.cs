@@ -12,7 +12,7 @@ internal sealed class SettingNames(JsonSettings json)
     /// <summary>Each value repeats the names above it. Documents stay text once all such names together exceed this length.</summary>
     private const int MaxExpandedLength = 16 << 20;
 
-    private const string NoDocument = "it is not JSON with an object or an array";
+    private const string NoDocument = "it is not a JSON object or array";
 
     private static readonly JsonDocumentOptions s_asInAppSettings =
         new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
@@ -70,7 +70,7 @@ internal sealed class SettingNames(JsonSettings json)
             var text = ReadText(entry.Value);
             var values = TryExpand(name, text, ref room, out var isArray, out var problem);
             var previous = _documents.TryGetValue(name, out var known) && known.CreatedAt == entry.CreateRevision ? known : null;
-            if (previous?.IsArray == !isArray) problem ??= isArray ? "it was an object" : "it was an array";
+            if (previous?.IsArray == !isArray) problem ??= isArray ? "it was an object before" : "it was an array before";
             if (problem is not null && previous is not null)
             {
                 warnings.Add($"'{entry.Key}' keeps its previous values, because {problem}. To change its kind, delete it first");
@@ -80,7 +80,7 @@ internal sealed class SettingNames(JsonSettings json)
             }
             else if (problem is not null && (problem != NoDocument || s_meantAsJson.IsMatch(text)))
             {
-                warnings.Add($"'{entry.Key}' {(values is null ? "stays text" : "is ambiguous")}, because {problem}");
+                warnings.Add($"'{entry.Key}' {(values is null ? "is read as plain text" : "is ambiguous")}, because {problem}");
                 hasRefused = true;
             }
 
@@ -124,7 +124,7 @@ internal sealed class SettingNames(JsonSettings json)
             Expand(name, document.RootElement, values, ref room);
             var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
             var isAmbiguous = json == JsonSettings.AsSections && values.Exists(value => !names.Add(value.Name) && !value.IsSection);
-            problem = room < 0 ? "the JSON documents have too many values" : isAmbiguous ? "it has a name twice" : null;
+            problem = room < 0 ? "the JSON documents have too many values" : isAmbiguous ? "it has a duplicate name" : null;
             return room < 0 ? null : values;
         }
         catch (Exception error) when (error is JsonException or InvalidOperationException)

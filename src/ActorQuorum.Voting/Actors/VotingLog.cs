@@ -8,7 +8,7 @@ using CoreChange = ActorQuorum.Core.Voting.VotingRoleChange;
 namespace ActorQuorum.Voting.Actors;
 
 /// <summary>
-/// Logs the events of a constant election (docs/start/elect-a-master.md). Each line contains this node's name.
+/// Logs the events of a broadcast election (docs/reference/broadcast-election.md). Each line contains this node's name.
 /// Refusals are throttled, because a refused node keeps retrying.
 /// </summary>
 internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttle)
@@ -60,7 +60,7 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
                 break;
             case MemberRefused refused:
                 logger.LogWarning(
-                    "{Node} refused {Peer} ({Address}): {Reason}",
+                    "{Node} rejected {Peer} ({Address}): {Reason}",
                     self, refused.Member.Name, GetAddress(refused.Member), GetReason(refused));
                 break;
             case FormationJoined(var from, var to, var master):

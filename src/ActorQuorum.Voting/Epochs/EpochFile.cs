@@ -123,7 +123,7 @@ internal sealed class EpochFile : IEpochStore
         string.Create(CultureInfo.InvariantCulture, $"checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):x8}\n");
 
     private static DataDirectoryException Damaged(string path) => new(
-        $"The file {path} is damaged: its checksum does not match. It contains the latest epoch that this node knew. "
+        $"The file {path} is corrupt: its checksum does not match. It contains the latest epoch that this node knew. "
         + "Restore it from a backup. If another node of the cluster is running, you can move the file away instead: "
         + "this node then learns the epoch from that node.");
 }

@@ -79,7 +79,7 @@ public sealed class ServiceDiscoveryTests
 
         var error = await Should.ThrowAsync<QuorumException>(client.Discovery.Lookup("shop", TimeSpan.FromMilliseconds(50)));
 
-        error.Message.ShouldBe("the quorum did not list the service shop within 0.05 s; try again");
+        error.Message.ShouldBe("ActorQuorum did not list the service shop within 0.05 s; try again");
     }
 
     [Theory]

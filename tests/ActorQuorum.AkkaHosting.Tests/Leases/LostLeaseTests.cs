@@ -31,7 +31,7 @@ public sealed class LostLeaseTests
         (await lossCallback.Task.InTime())
             .ShouldBeFalse("The holder was notified of the loss after the other system had acquired the lease.");
         (await Should.ThrowAsync<LeaseException>(() => holder["sbr"].Acquire().InTime()))
-            .Message.ShouldContain("did not answer within 6 s");
+            .Message.ShouldContain("did not respond within 6 s");
     }
 
     /// <summary>The split-brain resolver treats any failure as a denied lease (Akka.Management #3397).</summary>

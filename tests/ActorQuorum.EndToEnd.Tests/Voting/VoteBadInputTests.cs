@@ -51,7 +51,7 @@ public sealed class VoteBadInputTests
         second.Process.Errors.ShouldStartWith("aq: ");
         second.Process.Errors.ShouldContain("twin");
         second.Process.Errors.ShouldNotContain("\n");
-        await first.Process.WaitForOutputAsync("refused twin");
+        await first.Process.WaitForOutputAsync("rejected twin");
         first.Process.HasExited.ShouldBeFalse();
     }
 

@@ -71,7 +71,7 @@ public sealed class ClientHostTests
             null, builder => builder.Services.AddQuorumLocks().AddHealthChecks().AddActorQuorum());
         messages.AddRange((await CheckAsync(app)).Description, Record.Exception(app.Get<QuorumLocks>)?.Message);
 
-        messages.ShouldAllBe(message => message!.Contains("needs a quorum. Add builder.AddQuorumClient("));
+        messages.ShouldAllBe(message => message!.Contains("needs a client or a node. Add builder.AddQuorumClient("));
         (await Should.ThrowAsync<ArgumentException>(Replica.StartAsync("quorum", _ => { })))
             .Message.ShouldContain("ConnectionStrings__quorum");
     }

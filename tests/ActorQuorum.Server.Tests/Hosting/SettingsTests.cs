@@ -25,7 +25,7 @@ public sealed class SettingsTests
         using var listening = app.Get<IOptionsMonitor<Pair>>().OnChange(seen.Enqueue);
 
         await store.PutAsync("settings/Pair/Left", "no number").InTime();
-        await Eventually.ShouldBeAsync(() => log.Has("has not accepted revision"), "the bad value is logged");
+        await Eventually.ShouldBeAsync(() => log.Has("rejected revision"), "the bad value is logged");
         for (var i = 1; i <= 30; i++)
             await store.CommitAsync(new StoreTransaction().Put("settings/Pair/Left", $"{i}").Put("settings/pair:right", $"\uFEFF{i}"));
 

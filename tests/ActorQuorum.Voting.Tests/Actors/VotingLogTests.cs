@@ -31,9 +31,9 @@ public sealed class VotingLogTests
         (new MemberDispatched(s_b), "node C: B left gracefully (dispatched)"),
         (new MemberLeft(s_b, s_formation), "node C: B has joined formation abc"),
         (new MemberRefused(s_b, RefusalReason.NameTaken, s_a),
-            "node C refused B (10.0.0.2:8081): the live node at 10.0.0.1:8080 has the same name"),
+            "node C rejected B (10.0.0.2:8081): the live node at 10.0.0.1:8080 has the same name"),
         (new MemberRefused(s_b, RefusalReason.Full, null),
-            "node C refused B (10.0.0.2:8081): the cluster already has the maximum number of members"),
+            "node C rejected B (10.0.0.2:8081): the cluster already has the maximum number of members"),
         (new FormationJoined(FormationId.None, s_formation, s_a), "node C joins formation abc, whose master is A"),
         (new FormationJoined(s_younger, s_formation, s_a), "node C joins formation abc, whose master is A, and leaves def"),
         (new RosterSettled(4), "node C counts 4 members, so a majority is 3"),
@@ -64,8 +64,8 @@ public sealed class VotingLogTests
             .ShouldBe(["node C has left the cluster"]);
         CaptureLines(log => log.Write(new VotingStop(VotingStopReason.MoreLostThanLive, "It is dispatching because of that.")))
             .ShouldBe(["node C is dispatching because of that."]);
-        CaptureLines(log => log.Write(new VotingStop(VotingStopReason.NameTaken, "B refused it.")))
-            .ShouldBe(["node C is stopping: B refused it."]);
+        CaptureLines(log => log.Write(new VotingStop(VotingStopReason.NameTaken, "B rejected it.")))
+            .ShouldBe(["node C is stopping: B rejected it."]);
     }
 
     [Fact]
