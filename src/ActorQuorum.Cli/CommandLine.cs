@@ -16,53 +16,86 @@ namespace ActorQuorum.Cli;
 /// <summary>Parses the arguments and runs the command. Errors are reported as one line on standard error and an exit code.</summary>
 internal static class CommandLine
 {
-    private static readonly (string Name, Func<Command> Build)[] s_commands =
+    /// <summary>All commands, in the groups and the order in which the help and the reference list them.</summary>
+    public static IReadOnlyList<CommandGroup> Groups { get; } =
     [
-        ("run", RunCommand.Build),
-        ("cluster", ClusterCommand.Build),
-        (EtcdCommand.Name, EtcdCommand.Build),
-        ("config", ConfigCommand.Build),
-        ("vote", VoteCommand.Build),
-        ("put", KeyCommands.BuildPut),
-        ("get", KeyCommands.BuildGet),
-        ("del", KeyCommands.BuildDelete),
-        ("txn", TxnCommand.Build),
-        ("watch", WatchCommand.Build),
-        ("compact", KeyCommands.BuildCompact),
-        ("lease", LeaseCommand.Build),
-        ("journal", JournalCommand.Build),
-        ("lock", LockCommand.Build),
-        ("elect", ElectCommand.Build),
-        ("status", StatusCommand.Build),
-        ("health", HealthCommand.Build),
-        ("doctor", DoctorCommand.Build),
-        ("members", MembersCommand.Build),
-        ("member", MemberCommand.Build),
-        ("user", UserCommand.Build),
-        ("role", RoleCommand.Build),
-        ("auth", AuthCommand.Build),
-        ("debug", DebugCommand.Build),
-        ("snapshot", SnapshotCommand.Build),
-        ("mirror", MirrorCommand.Build),
-        ("solo", SoloCommand.Build),
-        ("reset", ResetCommand.Build),
-        ("recover", SoloCommand.BuildRecover),
-        ("give-up", GiveUpCommand.Build),
-        ("certs", CertsCommand.Build),
-        ("bench", BenchCommand.Build),
-        ("simulate", SimulateCommand.Build),
-        ("completion", CompletionCommand.Build),
+        new("Keys and leases",
+        [
+            ("put", KeyCommands.BuildPut),
+            ("get", KeyCommands.BuildGet),
+            ("del", KeyCommands.BuildDelete),
+            ("txn", TxnCommand.Build),
+            ("watch", WatchCommand.Build),
+            ("lease", LeaseCommand.Build),
+            ("compact", KeyCommands.BuildCompact),
+        ]),
+        new("Locks and elections",
+        [
+            ("lock", LockCommand.Build),
+            ("elect", ElectCommand.Build),
+            ("vote", VoteCommand.Build),
+        ]),
+        new("Running nodes",
+        [
+            ("cluster", ClusterCommand.Build),
+            ("run", RunCommand.Build),
+            (EtcdCommand.Name, EtcdCommand.Build),
+            ("config", ConfigCommand.Build),
+        ]),
+        new("Monitoring and diagnostics",
+        [
+            ("status", StatusCommand.Build),
+            ("health", HealthCommand.Build),
+            ("doctor", DoctorCommand.Build),
+            ("debug", DebugCommand.Build),
+        ]),
+        new("Cluster administration",
+        [
+            ("members", MembersCommand.Build),
+            ("member", MemberCommand.Build),
+            ("certs", CertsCommand.Build),
+            ("user", UserCommand.Build),
+            ("role", RoleCommand.Build),
+            ("auth", AuthCommand.Build),
+        ]),
+        new("Backup, migration and recovery",
+        [
+            ("snapshot", SnapshotCommand.Build),
+            ("mirror", MirrorCommand.Build),
+            ("recover", SoloCommand.BuildRecover),
+            ("solo", SoloCommand.Build),
+            ("reset", ResetCommand.Build),
+            ("give-up", GiveUpCommand.Build),
+        ]),
+        new("Akka.Persistence",
+        [
+            ("journal", JournalCommand.Build),
+        ]),
+        new("Tools",
+        [
+            ("bench", BenchCommand.Build),
+            ("simulate", SimulateCommand.Build),
+            ("completion", CompletionCommand.Build),
+        ]),
     ];
 
     /// <summary>Builds only the given command, which saves startup time and memory. If there is no such command, builds all.</summary>
     public static RootCommand Build(string? only = null)
     {
-        var root = new RootCommand("ActorQuorum: a few nodes elect one leader, keep one replicated log, and never disagree.");
-        var isKnown = Array.Exists(s_commands, command => command.Name == only);
-        foreach (var (name, build) in s_commands)
-            if (!isKnown || name == only)
-                root.Add(build());
-        HelpWithExamples.AddTo(root);
+        var root = new RootCommand(
+            "Runs and operates ActorQuorum, an etcd-compatible replicated key-value store with distributed locks and leader election.");
+        foreach (var group in Groups)
+            foreach (var (name, build) in group.Commands)
+                if (name == only)
+                    root.Add(build());
+        if (root.Subcommands.Count == 0)
+        {
+            foreach (var group in Groups)
+                foreach (var (_, build) in group.Commands)
+                    root.Add(build());
+        }
+
+        HelpWithExamples.AddTo(root, Groups);
         return root;
     }
 
