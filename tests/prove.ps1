@@ -9,7 +9,7 @@ $searches = 'tests/ActorQuorum.Searches/bin/Debug/net10.0/ActorQuorum.Searches.d
 $now = [DateTimeOffset]::UtcNow.ToUnixTimeSeconds()
 $runs = "artifacts/proofs/$now"
 $chaos = "$runs/driver/ActorQuorum.Chaos.dll"
-$seeds = '\d+ of \d+ seeds \(\S+\)( under pressure)?|\d+ (faults|full stores|repeated writes|values healed|masterships)'
+$seeds = '\d+ of \d+ seeds \(\S+\)( under pressure)?|\d+ (faults|full stores|retried writes|values repaired|masterships)'
 $raftBugs = 'ElectionBugs|ReplicationBugs|MembershipBugs|ReadBugs|SnapshotBugs|StorageBugs|ControlTests'
 
 # Arguments such as seed=7 are the options of some proofs. With a number of seeds, the time of `pressure` has no default limit.

@@ -32,7 +32,7 @@ public sealed class ValueFileTests
             "snapshot", "restore", example.Backup, "--name", "a", "--data-dir", Path.Combine(example.Root, "a"),
             "--initial-cluster", "a=http://h:1,b=http://h:2");
 
-        output.ShouldContain("has the id c53611bcd403791e");
+        output.ShouldContain("has the ID c53611bcd403791e");
     }
 
     [Theory]
@@ -70,7 +70,7 @@ public sealed class ValueFileTests
 
     [Theory]
     [InlineData(true, "lacks the large values")]
-    [InlineData(false, "is missing or damaged")]
+    [InlineData(false, "is missing or corrupt")]
     public async Task The_snapshot_of_a_node_is_refused_without_its_values(bool isMissing, string problem)
     {
         using var example = new Example(WithValueFiles);

@@ -63,7 +63,7 @@ internal static class LoadReport
         Console.WriteLine(
             $"{Show.Count(counts.Errors)} errors"
             + (counts.NotFound > 0 ? $", {Show.Count(counts.NotFound)} keys not found" : "")
-            + (counts.Unanswered > 0 ? $", {Show.Count(counts.Unanswered)} requests unanswered at the end" : ""));
+            + (counts.Unanswered > 0 ? $", {Show.Count(counts.Unanswered)} requests still pending at the end" : ""));
         foreach (var (reason, count) in counts.Reasons) Console.WriteLine($"  {Show.Count(count)} x {reason}");
     }
 

@@ -92,7 +92,7 @@ internal sealed class RequestTemplate
         if (token is null) return [.. block];
         if (token.Length > MaxTextBytes)
             throw new CommandFailedException(
-                ExitCode.Usage, $"the user's name is too long for `aq bench`: the token has more than {MaxTextBytes} characters.");
+                ExitCode.Usage, $"the user name is too long for `aq bench`: the token has more than {MaxTextBytes} characters.");
         block.Add(0x00);
         AddText(block, "authorization");
         AddText(block, token);

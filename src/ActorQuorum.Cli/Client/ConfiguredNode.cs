@@ -29,7 +29,7 @@ internal sealed record ConfiguredNode(string[] Endpoints, NodeOptions Options)
     public static string GetOwnEndpoint(NodeOptions options)
     {
         var advertised = options.Members.FirstOrDefault(member => member.Name == options.Name)?.ClientAddress
-            ?? throw new CommandFailedException(ExitCode.Usage, "a node of the constant election serves no clients.");
+            ?? throw new CommandFailedException(ExitCode.Usage, "a node that uses the broadcast election does not serve clients.");
 
         // The advertised address may work only from outside, behind NAT. A certificate is valid only for that address, though.
         var address = options.Server.Tls is null && options.Server.ListenAddresses is [var listen, ..] ? listen : advertised;

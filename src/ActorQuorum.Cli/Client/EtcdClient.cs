@@ -145,7 +145,7 @@ internal sealed partial class EtcdClient(
             ExitCode.NoQuorum, $"cannot connect: {e.Message}. Check that the nodes are running, and check --endpoints.", e),
         CallFailure.NoQuorum when EtcdErrors.IsStarting(e.Message) => new(ExitCode.NoQuorum, $"starting: {e.Message}", e),
         CallFailure.NoQuorum when EtcdErrors.Mentions(e.Message, ErrorCode.IndexDamaged) =>
-            new(ExitCode.NoQuorum, $"damaged index: {e.Message}.", e),
+            new(ExitCode.NoQuorum, $"corrupt index: {e.Message}.", e),
         CallFailure.NoQuorum => new(
             ExitCode.NoQuorum,
             $"no quorum: {e.Message}. Check with `aq status` that a majority of the nodes is running, and check --endpoints.",

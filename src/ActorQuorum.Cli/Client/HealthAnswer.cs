@@ -35,11 +35,11 @@ internal sealed record HealthAnswer(string? Failure)
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unimplemented or StatusCode.NotFound)
         {
-            return new("the server does not have this check; use `aq status`") { IsUnsupported = true };
+            return new("the server does not support this check; use `aq status`") { IsUnsupported = true };
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
         {
-            return new($"no answer in {Deadline.Format(timeout)}");
+            return new($"no response in {Deadline.Format(timeout)}");
         }
         catch (RpcException e)
         {

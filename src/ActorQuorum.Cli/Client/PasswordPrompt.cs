@@ -39,10 +39,10 @@ internal static class PasswordPrompt
         {
             if (string.IsNullOrWhiteSpace(password))
                 throw new CommandFailedException(ExitCode.Usage, "the first line of standard input is blank: put the password there.");
-            ErrorLine.Write("the password is only the first line of standard input.");
+            ErrorLine.Write("only the first line of standard input is used as the password.");
         }
 
-        if (password != password.Trim()) ErrorLine.Write("the password starts or ends with a space, which is part of it.");
+        if (password != password.Trim()) ErrorLine.Write("the password starts or ends with a space, which is part of the password.");
         return password;
     }
 

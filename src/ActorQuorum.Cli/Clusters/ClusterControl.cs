@@ -47,7 +47,7 @@ internal static class ClusterControl
         {
             await pipe.ConnectAsync(ConnectTimeout, CancellationToken.None);
             await WriteAsync(pipe, request, CancellationToken.None);
-            refusal = await ReadAsync(pipe, CancellationToken.None) ?? "the cluster stopped before it answered";
+            refusal = await ReadAsync(pipe, CancellationToken.None) ?? "the cluster stopped before it responded";
         }
         catch (Exception e) when (e is IOException or TimeoutException or UnauthorizedAccessException)
         {

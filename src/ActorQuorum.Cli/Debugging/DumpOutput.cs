@@ -25,7 +25,7 @@ internal static class DumpOutput
         if (answers.Length > 0) Tables.Print(NodeTable(answers));
         foreach (var leader in answers.Where(dump => dump.Dump!.Followers.Count > 0))
         {
-            Console.WriteLine($"{leader.Name} has this information about its followers:");
+            Console.WriteLine($"{leader.Name} reports this about its followers:");
             Tables.Print(FollowerTable(leader.Dump!));
         }
 

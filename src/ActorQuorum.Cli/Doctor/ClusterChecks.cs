@@ -42,23 +42,23 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
 
     private Check CheckMembers()
     {
-        var check = new Check("members") { Facts = { $"{_answering.Length} of {members.Count} answer" } };
+        var check = new Check("members") { Facts = { $"{_answering.Length} of {members.Count} respond" } };
         if (ProblemOutput.DescribeSpareVoters(_answering.Select(member => member.Status!)) is { } spare) check.Facts.Add(spare);
         foreach (var member in members.Where(member => member.Status is null))
         {
             if (member.Address is null)
                 check.Unchecked.Add($"{member.Name} (no client address)");
             else if (EtcdErrors.IsStarting(member.Failure!))
-                check.Fail($"{member.Name} does not serve yet: {member.Failure}", "Wait, and check again.");
+                check.Fail($"{member.Name} is not serving clients yet: {member.Failure}", "Wait, and check again.");
             else
                 check.Fail(
-                    $"{member.Name} does not answer{(member.Name == member.Address ? "" : $" at {member.Address}")}: "
+                    $"{member.Name} does not respond{(member.Name == member.Address ? "" : $" at {member.Address}")}: "
                     + $"{member.Failure!.TrimEnd('.')}.",
-                    "Start it, or check its log, the network and the options of this command.");
+                    "Start the member, or check its log, the network and the options of this command.");
         }
 
         if (_answering.DistinctBy(member => member.Status!.Header.ClusterId).Count() > 1)
-            check.Fail("The endpoints belong to different clusters.", "Run `aq status` to see which, and correct --endpoints.");
+            check.Fail("The endpoints belong to different clusters.", "Run `aq status` to see the clusters, and correct --endpoints.");
         return check;
     }
 
@@ -66,7 +66,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
     {
         var check = TakeProblems(new("leader"), ProblemKind.NoQuorum, ProblemKind.NoLeader);
         var leader = Array.Find(_answering, member => member.Status!.Leader == member.Status.Header.MemberId);
-        check.Facts.Add(leader is null ? "no answering member leads" : $"{leader.Name} in term {leader.Status!.RaftTerm}");
+        check.Facts.Add(leader is null ? "no responding member is the leader" : $"{leader.Name} in term {leader.Status!.RaftTerm}");
         var leaderless = _answering.Where(member => member.Status!.Leader == 0).ToList();
         if (leaderless.Count > 0 && check.Findings.Count == 0)
             check.Fail(

@@ -38,7 +38,7 @@ internal sealed class JournalChecks(
             catch (InvalidDataException damage)
             {
                 checks.Add(new("journal"));
-                checks[^1].Fail($"The map of '{prefix}' cannot be read.", damage.Message);
+                checks[^1].Fail($"The cluster map of journal '{prefix}' cannot be read.", damage.Message);
             }
         }
 
@@ -69,7 +69,7 @@ internal sealed class JournalChecks(
             var isReachable = cluster.Endpoints.Count > 0 || connection.Router.Links.IsNamed(cluster.Name);
             var lacksLogin = EtcdErrors.Mentions(cluster.Problem?.Message, ErrorCode.NoUser);
             if (cluster.Problem is { } problem && isReachable && !lacksLogin)
-                check.Fail($"{problem.Message.TrimEnd('.')}.", $"Its slices of '{prefix}' wait until then. The others go on.");
+                check.Fail($"{problem.Message.TrimEnd('.')}.", $"Until then, only this cluster's slices of '{prefix}' are unavailable.");
             if (cluster.PlannedSlices > 0)
                 check.Fail($"Adding cluster '{cluster.Name}' has not finished.", "Run the same `aq journal grow` again.");
             if (!isReachable) check.Unchecked.Add($"{cluster.Name} (no endpoints are recorded)");
@@ -95,7 +95,8 @@ internal sealed class JournalChecks(
             {
                 checks.Add(new("endpoints"));
                 checks[^1].Fail(
-                    $"The journal knows only one of {members.Length} members, {only}. Programs lose the cluster together with that member.",
+                    $"The journal knows only one of {members.Length} members, {only}. If that member fails, applications cannot reach the "
+                    + "cluster.",
                     $"Run `aq journal accept {cluster.Name} {string.Join(',', members.Select(member => member.Address))}`.");
             }
 

@@ -73,7 +73,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
             var found = known ?? await ContactAsync(name, opened[^1]);
             return found.Status is null || IsMember(found)
                 ? found with { Name = name }
-                : new(name, found.Endpoint, null, "another node answers at this address");
+                : new(name, found.Endpoint, null, "a different node responds at this address");
 
             bool IsMember(Contact contact) =>
                 contact.Status?.Header is { } header && header.MemberId == member.ID && header.ClusterId == list.Header.ClusterId;

@@ -25,7 +25,7 @@ internal static class OlderMembers
     public static NodeProblem? CheckExpiry(string what, DateTimeOffset end, DateTimeOffset now) => end - now < s_minValidity
         ? new(
             ProblemKind.CertificateExpiring, $"{what} {(end < now ? "expired" : "expires")} on {MemberFacts.ToDay(end)}.",
-            "Replace the file (docs/operate/security.md).")
+            "Replace the file (docs/operate/certificates.md).")
         : null;
 
     private static IEnumerable<NodeProblem?> Judge(ExaminedMember member, StatusResponse status, DateTimeOffset now)

@@ -27,7 +27,7 @@ internal static class BitnamiScripts
     /// <summary>A new pod adds itself through the other members, also if the operator has chosen a cluster without users.</summary>
     public static IReadOnlyList<Setting> GetSettings(IReadOnlyDictionary<string, string> variables) =>
         IsOn(variables, Recovery) ? throw new Origin($"variable {Recovery}", 0).Error(
-            "it is refused: the start script would delete the data, and then fail to restore it. Turn it off, and restore with `aq`.")
+            "it is rejected: the start script would delete the data, and then fail to restore it. Turn it off, and restore with `aq`.")
         : IsOn(variables, WithoutUsers) ? [Setting.Create("server.remote-administration", "on", $"variable {WithoutUsers}")]
         : [];
 

@@ -55,7 +55,7 @@ internal static class FlagCatalog
             "cluster-active-size? cluster-remove-delay? cluster-sync-interval? config? force? max-result-buffer? max-retry-attempts? "
             + "peer-heartbeat-interval? peer-election-timeout? retry-interval? snapshot? v? vv? test.coverprofile? test.outputdir?"),
         .. Ignored("the operating system chooses the newest version of TLS", "tls-max-version"),
-        .. Ignored("a node does not call its own client address", "client-cert-file client-key-file"),
+        .. Ignored("a node does not connect to its own client address", "client-cert-file client-key-file"),
         .. Ignored("members never check the address that a connection comes from", "peer-skip-client-san-verification?"),
         .. Ignored(
             "ActorQuorum has its own logs and metrics",
@@ -68,12 +68,12 @@ internal static class FlagCatalog
             "feature-gates v2-deprecation discovery-fallback discovery-proxy discovery-srv-name self-signed-cert-validity "
             + "set-member-localaddr? proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout proxy-read-timeout"),
 
-        .. Refused("it can split the cluster at every start. To go on without a quorum, run `aq recover` once", "force-new-cluster?"),
+        .. Refused("it can split the cluster at every start. To recover from a lost quorum, run `aq recover` once", "force-new-cluster?"),
         .. Refused("every write is flushed. For a store that needs no disk, set ACTORQUORUM__STORAGE=memory", "unsafe-no-fsync?"),
         .. Refused("only the v3 API is served", "enable-v2? enable-v2v3 proxy", "off"),
         .. Refused("list the members in --initial-cluster", "discovery discovery-srv discovery-endpoints discovery-token"),
-        .. Refused("generated certificates prove nothing. Create certificates with `aq certs`", "auto-tls? peer-auto-tls?"),
-        .. Refused("a member has one certificate for both directions", "peer-client-cert-file peer-client-key-file"),
+        .. Refused("self-signed certificates do not authenticate anyone. Create certificates with `aq certs`", "auto-tls? peer-auto-tls?"),
+        .. Refused("a member uses one certificate for incoming and outgoing connections", "peer-client-cert-file peer-client-key-file"),
 
         // Not etcd's own, but a popular image turns authentication on with it.
         .. Refused("authentication would stay off. Run `aq user add root` and `aq auth enable` once", "root-password root-password-file"),

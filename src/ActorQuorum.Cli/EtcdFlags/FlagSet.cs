@@ -76,7 +76,7 @@ internal sealed class FlagSet
             if (FlagCatalog.Find(variable[Prefix.Length..].ToLowerInvariant().Replace('_', '-')) is { Name: not "version" } flag)
                 yield return new(flag, text.TrimEnd('\r', '\n'), new($"variable {variable}", 0));
             else
-                _notices.Add($"ignores variable {variable}: it is not a setting of etcd.");
+                _notices.Add($"ignores environment variable {variable}: it is not a setting of etcd.");
         }
     }
 

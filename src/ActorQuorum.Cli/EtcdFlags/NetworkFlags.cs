@@ -73,15 +73,16 @@ internal sealed class NetworkFlags(Translation to)
         TranslateRules("client", "server.tls");
         if (_flags["client-cert-auth"] is { IsOn: true } check)
         {
-            if (_flags["trusted-ca-file"] is null) throw check.Refuse("it needs --trusted-ca-file, because the system's store is not used");
+            if (_flags["trusted-ca-file"] is null)
+                throw check.Refuse("it needs --trusted-ca-file, because the system trust store is not used");
             to.Set("server.tls.client-certificates", "required", check);
             to.Set("server.remote-administration", true, check);
         }
         else if (_flags["trusted-ca-file"] is { } authority)
         {
             throw authority.Refuse(
-                "without --client-cert-auth, etcd requires a client certificate but ignores its name. Here the name is always the user. "
-                + "Add --client-cert-auth");
+                "without --client-cert-auth, etcd requires a client certificate but ignores its name, whereas ActorQuorum always uses the "
+                + "name as the user. Add --client-cert-auth");
         }
     }
 
@@ -110,7 +111,7 @@ internal sealed class NetworkFlags(Translation to)
             .ToLookup(member => member.Name, member => member.Url);
         if (!urls.Contains(name)) throw cluster.Error($"has no member named \"{name}\": add it, or correct --name.");
         if (_flags["initial-advertise-peer-urls"] is { } advertised && !own.Any(url => urls[name].Any(u => u.Address == url.Address)))
-            _flags.Ignore(advertised, $"the others dial {urls[name].First().Address}, as in {cluster.Source}");
+            _flags.Ignore(advertised, $"the other members connect to {urls[name].First().Address}, as in {cluster.Source}");
         return new(urls.Select(member => KeyValuePair.Create(member.Key, Choose([.. member], OneAddress))));
     }
 
@@ -118,7 +119,7 @@ internal sealed class NetworkFlags(Translation to)
     {
         const string Tls = "akka.remote.socket.tls";
         var all = Urls("listen-peer-urls", EtcdDefaults.PeerUrl);
-        var listen = Choose(all, "a member listens for the others on one address");
+        var listen = Choose(all, "a member listens for peers on one address");
         to.Set("peers.listen", listen.ListenAddress, listen.From);
         if (!EtcdUrl.RequireOneScheme([.. all, .. members], "peers"))
         {

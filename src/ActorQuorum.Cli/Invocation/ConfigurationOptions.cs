@@ -9,8 +9,8 @@ internal sealed class ConfigurationOptions
 {
     private readonly Option<string[]> _files = new("--config", "-c")
     {
-        Description = $"The node's configuration: a HOCON file or an appsettings.json. Can be repeated. "
-            + $"${EnvironmentSettings.Prefix}… variables override it.",
+        Description = "The node's configuration, as a HOCON file or an appsettings.json. Can be repeated. Environment variables that begin "
+            + $"with {EnvironmentSettings.Prefix} override the files.",
         HelpName = "FILE",
     };
 
@@ -21,7 +21,7 @@ internal sealed class ConfigurationOptions
 
     private readonly Option<string[]> _settings = new("--set")
     {
-        Description = "Sets a key of the configuration, as in election.timeout=1s. Can be repeated.", HelpName = "KEY=VALUE",
+        Description = "Override a setting, as in election.timeout=1s. Can be repeated.", HelpName = "KEY=VALUE",
     };
 
     public ConfigurationOptions() => _settings.Validators.Add(result =>
@@ -71,7 +71,7 @@ internal sealed class ConfigurationOptions
         ? NodeOptionsReader.Load(GetSources(parsed))
         : throw new CommandFailedException(
             ExitCode.Usage,
-            $"there is no configuration: pass --config FILE, or set variables such as {EnvironmentSettings.Prefix}NODE__NAME, "
+            $"there is no configuration: pass --config FILE, or set environment variables such as {EnvironmentSettings.Prefix}NODE__NAME, "
             + "with two underscores between the parts.");
 
     private static string HidePassword(string word) =>

@@ -9,7 +9,7 @@ internal static class LeaseSyntax
 {
     public static Argument<long> Id() => new("ID")
     {
-        Description = "The id of the lease, in hexadecimal.",
+        Description = "The ID of the lease, in hexadecimal.",
         CustomParser = result =>
         {
             if (Parse(result.Tokens[0].Value) is { } id) return id;
@@ -33,7 +33,7 @@ internal static class LeaseSyntax
     /// <summary>Creates the argument for a time to live, in seconds.</summary>
     public static Argument<long> TimeToLive() => new("TTL")
     {
-        Description = "How long the lease lasts without a keep-alive, in whole seconds; at least 2s.",
+        Description = "The TTL: how long the lease lasts without a keep-alive, in whole seconds and at least 2s.",
         HelpName = "TIME",
         CustomParser = result =>
         {
@@ -59,5 +59,5 @@ internal static class LeaseSyntax
         return id == 0 || id > long.MaxValue ? null : isNegative ? -(long)id : (long)id;
     }
 
-    private static string InvalidId(string word) => $"'{word}' is not a lease id such as 32695410dcc0ca06.";
+    private static string InvalidId(string word) => $"'{word}' is not a lease ID such as 32695410dcc0ca06.";
 }

@@ -21,13 +21,13 @@ internal sealed class PutSyntax
 
     private readonly Option<string?> _file = new("--file")
     {
-        Description = "Store the exact bytes of this file; - is standard input.", HelpName = "FILE",
+        Description = "Use the exact bytes of this file as the value, or - for standard input.", HelpName = "FILE",
     };
     private readonly Option<bool> _previous = new("--prev-kv") { Description = "Print the previous key and value." };
     private readonly Option<bool> _ignoreValue = new("--ignore-value") { Description = "Keep the value, and change only the revision." };
 
-    private readonly Option<long?> _lease = LeaseSyntax.Option("--lease", "Delete the key when this lease expires.");
-    private readonly Option<bool> _ignoreLease = new("--ignore-lease") { Description = "Keep the lease of the key." };
+    private readonly Option<long?> _lease = LeaseSyntax.Option("--lease", "Attach the key to this lease, so that both expire together.");
+    private readonly Option<bool> _ignoreLease = new("--ignore-lease") { Description = "Keep the key's current lease." };
 
     public void AddTo(Command command)
     {
@@ -74,7 +74,7 @@ internal sealed class PutSyntax
             var chunk = new byte[64 << 10];
             for (int length; (length = stream.Read(chunk)) > 0;)
             {
-                if (content.Length + length > MaxFileBytes) throw new IOException($"it is larger than {MaxFileBytes} bytes, the limit.");
+                if (content.Length + length > MaxFileBytes) throw new IOException($"it exceeds the limit of {MaxFileBytes} bytes.");
                 content.Write(chunk, 0, length);
             }
 

@@ -17,14 +17,14 @@ internal sealed class RangeSyntax
 
     private readonly SpanSyntax _span = new();
     private readonly Option<long> _limit = new("--limit") { Description = "Return at most N keys.", HelpName = "N" };
-    private readonly Option<long> _revision = new("--rev") { Description = "Read this revision of the store.", HelpName = "REVISION" };
-    private readonly Option<string?> _sortBy = new("--sort-by") { Description = "The sort key [default: key]." };
+    private readonly Option<long> _revision = new("--rev") { Description = "Read the keys as of this revision.", HelpName = "REVISION" };
+    private readonly Option<string?> _sortBy = new("--sort-by") { Description = "The field to sort by [default: key]." };
     private readonly Option<string?> _order = new("--order") { Description = "The sort order [default: ascend]." };
     private readonly Option<bool> _keysOnly = new("--keys-only") { Description = "Print only the keys." };
     private readonly Option<bool> _countOnly = new("--count-only") { Description = "Print only the number of keys." };
     private readonly Option<bool> _serializable = new("--serializable")
     {
-        Description = "Read the node's local state, which may be stale. Works without a majority.",
+        Description = "Read the node's local state, which works without a quorum but may be stale.",
     };
 
     public RangeSyntax()

@@ -9,11 +9,11 @@ internal sealed class SpanSyntax
     private readonly Argument<string> _key = new("KEY") { Description = "The key, or the key prefix with --prefix (\"\" for all)." };
     private readonly Argument<string?> _end = new("RANGE_END")
     {
-        Description = "The end of the range. This key is not included.", Arity = ArgumentArity.ZeroOrOne,
+        Description = "The exclusive end of the range that begins at KEY.", Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Option<bool> _prefix = new("--prefix") { Description = "Use all keys that begin with KEY." };
-    private readonly Option<bool> _fromKey = new("--from-key") { Description = "Use all keys from KEY on." };
+    private readonly Option<bool> _prefix = new("--prefix") { Description = "Select all keys that begin with KEY." };
+    private readonly Option<bool> _fromKey = new("--from-key") { Description = "Select all keys that are greater than or equal to KEY." };
 
     public void AddTo(Command command)
     {

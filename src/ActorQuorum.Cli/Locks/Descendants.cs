@@ -37,7 +37,7 @@ internal static partial class Descendants
     public static async Task KillAsync(ProcessTree tree)
     {
         if (await tree.KillAsync() is [_, ..] left)
-            ErrorLine.Write($"cannot kill these processes of the command: {string.Join(", ", left)}. They run without the lock.");
+            ErrorLine.Write($"cannot kill these processes of the command: {string.Join(", ", left)}. They keep running without the lock.");
     }
 
     /// <returns>The id of a child that has exited; 0 if all children are running; -1 if there are no children.</returns>

@@ -57,7 +57,7 @@ internal static partial class Supervisor
         if (!isTerminated && (!Descendants.Exist || (isFinished && await tree.WaitAsync(s_settleTime, () => lease.IsAtRisk))))
             return command.ExitCode;
 
-        if (isFinished) ErrorLine.Write("ending the command's background processes; start them with setsid or nohup to keep them");
+        if (isFinished) ErrorLine.Write("stopping the command's background processes; start them with setsid or nohup to keep them");
 
         // After a loss, another holder may be running already.
         if (!lease.IsLost) tree.Signal(ProcessEntry.Terminate);

@@ -70,7 +70,7 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
     private static RequestOp Copy(KeyValue pair) => !Horizon.IsJournal(pair.Key.Span)
         ? MirrorSide.Put(pair)
         : throw new CommandFailedException(
-            ExitCode.Failed, "the source has keys of Akka.Persistence, which depend on their revisions. Move it with a snapshot instead.");
+            ExitCode.Failed, "the source has Akka.Persistence keys, which depend on their revisions. Migrate it with a snapshot instead.");
 
     private async ValueTask<IEnumerable<KeyValue>> NoteAsync(IReadOnlyCollection<KeyValue> pairs, bool mayForget)
     {

@@ -67,8 +67,8 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
             ? $"The target has all changes up to revision {state.Revision} of the source. Later ones can be missing, or applied in part."
             : $"The mirror was comparing all keys with revision {state.Revision} of the source. Any key can be missing or out of date.");
         if (notes.Count - _leasedKeys is > 0 and var lacking)
-            Console.WriteLine($"Keys with a lease that the target lacks: {lacking}. An earlier attempt may have let their lease end.");
-        Console.WriteLine("Leases without keys are missing, so their clients must grant new ones.");
+            Console.WriteLine($"Leased keys missing in the target: {lacking}. Their leases may have expired during an earlier attempt.");
+        Console.WriteLine("Leases without keys were not copied, so their clients must grant new ones.");
         ReportEnd();
     }
 
@@ -131,12 +131,12 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
         _renewedAt[id] = Stopwatch.GetTimestamp();
         if (await target.TryRenewAsync(id)) return;
         throw new CommandFailedException(
-            ExitCode.Failed, $"not finished: the lease {id:x} has ended in the target, and its keys with it. Run this command again.");
+            ExitCode.Failed, $"not finished: the lease {id:x} has ended in the target, which deleted its keys. Run this command again.");
     });
 
     private void ReportEnd()
     {
-        if (_expiredKeys > 0) Console.WriteLine($"Keys that were then deleted, because their lease ended in the source: {_expiredKeys}.");
-        Console.WriteLine("Start the clients on the target now, because its leases are running. Revisions and users were not copied.");
+        if (_expiredKeys > 0) Console.WriteLine($"Keys deleted afterwards because their lease ended in the source: {_expiredKeys}.");
+        Console.WriteLine("Start the clients on the target now, because its leases can expire. Revisions and users were not copied.");
     }
 }

@@ -129,9 +129,9 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
     /// <summary>Prints how far the target is behind, or returns why it may differ from the source.</summary>
     private async Task<string?> ReportAsync()
     {
-        if (await target.HasOtherWritesAsync()) return "Something else has changed the target.";
+        if (await target.HasOtherWritesAsync()) return "Another client has changed the target.";
         var behind = (await source.ReadHeaderAsync()).Revision - state.Revision;
-        if (behind < 0) return "The source has gone back.";
+        if (behind < 0) return "The revision of the source has decreased.";
         if (behind > 0 && _sinceProgress.Elapsed > s_maxSilence) return $"The source sends no changes after revision {state.Revision}.";
         if (behind == 0) _sinceProgress.Restart();
         var line = $"At revision {state.Revision} of the source, {behind} behind.";

@@ -87,7 +87,8 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
     {
         var header = await ReadHeaderAsync();
         if (_expected.ClusterId != 0 && header.ClusterId != _expected.ClusterId)
-            throw new CommandFailedException(ExitCode.Failed, $"{option} is another cluster now. Use an empty target and a new --state.");
+            throw new CommandFailedException(
+                ExitCode.Failed, $"{option} is now a different cluster. Use an empty target and a new --state.");
         _expected = (header.ClusterId, header.Revision);
     }
 
@@ -154,8 +155,8 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
     public CommandFailedException Explain(CallFailedException failure) => failure.Failure == CallFailure.NoQuorum
         ? new(
             ExitCode.NoQuorum,
-            $"{option} does not answer: {failure.Message}. Run the same command again to continue."
-            + (option == "--from" ? " If the source is lost for good, add --finish --without-source." : ""),
+            $"{option} does not respond: {failure.Message}. Run the same command again to continue."
+            + (option == "--from" ? " If the source is permanently lost, add --finish --without-source." : ""),
             failure)
         : new(
             ExitCode.Failed,

@@ -45,7 +45,7 @@ internal sealed class SourceCheck
         + "To mirror this source, use an empty target and a new --state.");
 
     private CommandFailedException OtherHistoryAt(long revision) =>
-        StopForGood($"has another history at revision {revision}, so it was restored or replaced");
+        StopForGood($"has a different history at revision {revision}, so it was restored or replaced");
 
     private async Task<bool> ContradictsAsync(Witness witness)
     {
@@ -66,7 +66,7 @@ internal sealed class SourceCheck
 
     private void Check(ResponseHeader header)
     {
-        if (header.ClusterId != _state.Source) throw Stop("is another cluster now, so it was restored or replaced");
+        if (header.ClusterId != _state.Source) throw Stop("is now a different cluster, so it was restored or replaced");
         if (header.Revision < _highestRevision)
             throw StopForGood($"has gone back from revision {_highestRevision} to {header.Revision}, so it has lost data");
         _highestRevision = header.Revision;

@@ -27,7 +27,7 @@ internal static class HeapVariables
             }
             catch (InvalidOperationException)
             {
-                return $"{variable} is too low or not valid. Set a hexadecimal number, or remove the variable.";
+                return $"{variable} is too low or not valid. Set a hexadecimal number, or unset the environment variable.";
             }
         }
 

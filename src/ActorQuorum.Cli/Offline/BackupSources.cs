@@ -50,7 +50,7 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
         if (!isCurrent && !acceptsOld)
         {
             _hasPassedOver = true;
-            throw TryAnother(endpoint, "its data may be old");
+            throw TryAnother(endpoint, "its data may be stale");
         }
 
         try
@@ -58,8 +58,8 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
             var result = await download(endpoint);
             if (isCurrent) return result;
             ErrorLine.Write(
-                $"this backup may lack acknowledged writes, because {endpoint.Address} did not show that it is up to date. "
-                + "Save another one from a healthy member. If there is none, keep the data directories for `aq recover`.");
+                $"this backup may lack acknowledged writes, because {endpoint.Address} could not confirm that it is up to date. "
+                + "Save another backup from a healthy member. If no member is healthy, keep the data directories for `aq recover`.");
             return result;
         }
         catch (CallFailedException e) when (e.Failure is not (CallFailure.NotSent or CallFailure.NotTaken))

@@ -22,7 +22,7 @@ internal sealed class EtcdRestoreFlags
 
     private readonly Option<string?> _peerUrls = new("--initial-advertise-peer-urls")
     {
-        Description = "The URL of this member in --initial-cluster, as for etcd.", HelpName = "URL",
+        Description = "The peer URL of this member in --initial-cluster, as for etcd.", HelpName = "URL",
     };
 
     private readonly Option<string?> _logDirectory = new("--wal-dir") { Hidden = true };

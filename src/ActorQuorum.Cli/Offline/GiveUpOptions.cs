@@ -12,12 +12,12 @@ internal sealed class GiveUpOptions
 
     private readonly Option<string[]> _keys = new("--give-up")
     {
-        Description = "Give up the damaged value of this key. Can be repeated.", HelpName = "KEY",
+        Description = "Discard the corrupt value of this key. Can be repeated.", HelpName = "KEY",
     };
 
     private readonly Option<bool> _all = new("--give-up-all")
     {
-        Description = "Give up all damaged values, and the keys in damaged blocks of the index.",
+        Description = "Discard all corrupt values, and the keys in corrupt blocks of the index.",
     };
 
     public void AddTo(Command command)
@@ -34,14 +34,14 @@ internal sealed class GiveUpOptions
     {
         var (lost, names) = (state.FindLostKeys(), (parsed.GetValue(_keys) ?? []).ToHashSet(StringComparer.Ordinal));
         if (state.Salvage is not null) Describe(state, state.Salvage);
-        foreach (var key in lost) Console.WriteLine($"damaged   {key}");
+        foreach (var key in lost) Console.WriteLine($"corrupt   {key}");
         if (names.FirstOrDefault(name => !lost.Exists(key => key.IsAmong(new HashSet<string> { name }))) is { } intact)
-            throw new CommandFailedException(ExitCode.Failed, $"the key {intact} has no damaged value. Nothing was changed.");
+            throw new CommandFailedException(ExitCode.Failed, $"the key {intact} has no corrupt value. Nothing was changed.");
         if (state.Salvage is not null && !parsed.GetValue(_all))
         {
             throw new CommandFailedException(
                 ExitCode.Failed,
-                $"the key index of {nodeName} is damaged. Nothing was changed. Choose another member, restore a backup, "
+                $"the key index of {nodeName} is corrupt. Nothing was changed. Choose another member, restore a backup, "
                 + $"or continue with the {state.Salvage.KeptKeys} readable keys and without their history by adding: {_all.Name}");
         }
 
@@ -49,18 +49,18 @@ internal sealed class GiveUpOptions
         var flags = lost.Count > MaxNamedInAdvice ? _all.Name : string.Join(' ', lost.Select(key => $"{_keys.Name} {key.Name}"));
         throw new CommandFailedException(
             ExitCode.Failed,
-            $"{nodeName} has damaged values of these keys: {LostKey.List([.. lost.Select(key => key.Version.Key)])}. Nothing was changed. "
+            $"{nodeName} has corrupt values for these keys: {LostKey.List([.. lost.Select(key => key.Version.Key)])}. Nothing was changed. "
             + $"Choose another member, restore a backup, or continue without these values by adding: {flags}");
     }
 
     private static void Describe(OfflineNodeStore.StoredState state, IndexSalvage salvage)
     {
-        foreach (var path in salvage.DamagedPaths) Console.WriteLine($"damaged   the index file {path}");
+        foreach (var path in salvage.DamagedPaths) Console.WriteLine($"corrupt   the index file {path}");
         Console.WriteLine($"lost      {salvage.LostKeys} of {salvage.LostKeys + salvage.KeptKeys} keys, and the history of all keys");
         foreach (var range in salvage.LostRanges) Console.WriteLine($"lost      keys {IndexSalvage.Describe(range)}");
         if (state.LastIndex == state.CommittedIndex) return;
         Console.WriteLine(
             $"uncertain the writes in entries {state.CommittedIndex + 1} to {state.LastIndex} are applied again. "
-            + "One that depends on a lost key, the history or a later revision can have another result");
+            + "A write that depends on a lost key, the history or a later revision can have a different result");
     }
 }

@@ -26,7 +26,7 @@ internal sealed class OfflineNode
     public static void AdviseJoin(NodeOptions options)
     {
         if (options.JoinAddresses.Count > 0) return;
-        Console.WriteLine("Set cluster.join to the members' client addresses on every member, so that it rejoins after losing its disk.");
+        Console.WriteLine("Set cluster.join to all client addresses on every member, so that a member can rejoin after losing its disk.");
     }
 
     public void AddTo(Command command)

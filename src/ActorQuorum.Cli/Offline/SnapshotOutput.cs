@@ -32,11 +32,11 @@ internal sealed class SnapshotOutput : IDisposable
         return ValueTask.CompletedTask;
     }
 
-    /// <exception cref="CommandFailedException">The snapshot is damaged or incomplete.</exception>
+    /// <exception cref="CommandFailedException">The snapshot is corrupt or incomplete.</exception>
     public void Complete()
     {
         if (!_hash.GetHashAndReset().AsSpan().SequenceEqual(_held))
-            throw new CommandFailedException(ExitCode.Failed, "the snapshot is damaged or incomplete. Discard the output, and try again.");
+            throw new CommandFailedException(ExitCode.Failed, "the snapshot is corrupt or incomplete. Discard the output, and try again.");
         Write(_held);
     }
 

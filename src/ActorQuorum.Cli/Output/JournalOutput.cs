@@ -122,9 +122,9 @@ internal static class JournalOutput
         {
             var name = EventOutput.Name(persistenceId);
             Console.WriteLine(erased is { Events: 0, Snapshots: 0 }
-                ? $"'{name}' had no events and no snapshots. If you expected some, check the id and the endpoints."
+                ? $"'{name}' had no events and no snapshots. If you expected some, check the persistence ID and the endpoints."
                 : $"Erased '{name}'. Events: {erased.Events}. Snapshots: {erased.Snapshots}.");
-            if (erased.HasLeftFiles) Console.WriteLine("The bytes have left the files of every member.");
+            if (erased.HasLeftFiles) Console.WriteLine("The erased data has been removed from the files of every member.");
             Console.WriteLine(erased.Remains);
             return;
         }

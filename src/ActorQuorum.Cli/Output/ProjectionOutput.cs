@@ -47,8 +47,8 @@ internal static class ProjectionOutput
         foreach (var name in await KeptEvents.ListWaitingAsync(router, persistenceId, default))
         {
             ErrorLine.Write(
-                $"The projection '{name}' still needs deleted events of this id. An export lacks them, and an erasure removes them. "
-                + "Before a repair, let it catch up.");
+                $"The projection '{name}' still needs deleted events of this persistence ID. An export omits these events and an erasure "
+                + "removes them, so let the projection catch up before a repair.");
         }
     }
 

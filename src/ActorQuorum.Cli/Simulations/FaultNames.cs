@@ -38,7 +38,7 @@ internal static class FaultNames
         return ([.. names.Where(name => name is not (Members or Upgrades)).Select(ParseFault)], _ => changesMembers, _ => upgrades);
     }
 
-    /// <summary>Parses the names of faults for the constant election.</summary>
+    /// <summary>Parses the names of faults for the broadcast election.</summary>
     /// <exception cref="CommandFailedException">There is no fault with this name.</exception>
     public static ImmutableArray<VotingFaultKind> ParseVoting(string text) => text switch
     {
@@ -54,7 +54,7 @@ internal static class FaultNames
             if (ToKebabCase(kind.ToString()) == name) return kind;
         throw new CommandFailedException(
             ExitCode.Usage,
-            $"the constant election has no fault '{name}'; "
+            $"the broadcast election has no fault '{name}'; "
             + $"use {string.Join(", ", kinds.Select(kind => ToKebabCase(kind.ToString())))}, or all, or none.");
     }
 

@@ -21,8 +21,8 @@ internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSwe
             + $"{_counts.Sum(run => run.Interruptions)} interrupted additions, {_counts.Sum(run => run.Erasures)} erasures, "
             + $"{_counts.Sum(run => run.Restores)} restores");
         Console.WriteLine(
-            $"with a careless operator: {_operated.Sum(run => (long)run.Recoveries)} recoveries, {_operated.Sum(run => run.Erasures)} "
-            + $"erased ids, {_operated.Sum(run => run.Imports)} imports, {_operated.Sum(run => run.Restores)} restored clusters, "
+            $"with operator mistakes: {_operated.Sum(run => (long)run.Recoveries)} recoveries, {_operated.Sum(run => run.Erasures)} "
+            + $"erased IDs, {_operated.Sum(run => run.Imports)} imports, {_operated.Sum(run => run.Restores)} restored clusters, "
             + $"{_operated.Sum(run => run.Copies)} copies");
         if (Failed is not { } failed) return ExitCode.Ok;
         Console.WriteLine($"seed {failed.Seed} violated a guarantee of the journal: {failed.Reason}");

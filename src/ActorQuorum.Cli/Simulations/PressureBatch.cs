@@ -51,13 +51,13 @@ internal sealed class PressureBatch(TextWriter? trace, SeedRange seeds) : SeedSw
     {
         Console.WriteLine($"{CompletedSeeds} of {Seeds.Count} seeds ({Seeds.First}..{Seeds.Last}) under pressure");
         Console.WriteLine(
-            $"reached: {_counts[PressureEvent.AcceptedWrite]} writes, {_counts[PressureEvent.RefusedWrite]} refused for space, "
+            $"reached: {_counts[PressureEvent.AcceptedWrite]} writes, {_counts[PressureEvent.RefusedWrite]} rejected for lack of space, "
             + $"{_counts[PressureEvent.FullStore]} full stores, {_counts[PressureEvent.Delete]} deletes, "
             + $"{_counts[PressureEvent.JournalDelete]} deletes of events, {_counts[PressureEvent.LargeLeaseEnd]} large leases ended, "
             + $"{_counts[PressureEvent.NewLock]} locks taken, {_counts[PressureEvent.WatchedChange]} changes watched, "
-            + $"{_counts[PressureEvent.CompactedWatch]} watches compacted, {_counts[PressureEvent.AccountCheck]} checks of the accounts, "
+            + $"{_counts[PressureEvent.CompactedWatch]} watches compacted, {_counts[PressureEvent.AccountCheck]} space accounting checks, "
             + $"{_counts[PressureEvent.SharedDisk]} disks filled by others, {_counts[PressureEvent.Crash]} crashes, "
-            + $"{_counts[PressureEvent.DamagedIndex]} index files damaged");
+            + $"{_counts[PressureEvent.DamagedIndex]} index files corrupted");
         if (Seeds.Count > 1 || _last is not { } run) return;
         Console.WriteLine($"shape: {run.Shape}");
         Console.WriteLine($"under pressure, trace hash {run.Cluster.TraceHash:x16} after {run.Cluster.Steps} steps");

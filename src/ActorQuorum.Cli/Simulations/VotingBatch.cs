@@ -52,7 +52,7 @@ internal sealed class VotingBatch(VotingSimulationOptions template, string fault
             + $"{_coverage.LeasesLost} of them by timeout, {_coverage.Formations} formations, "
             + $"{_coverage.FormationSwitches} formation switches, {_coverage.Waits} waits for a majority, "
             + $"{_coverage.MinorityStops} stops in a minority, {_coverage.SplitStops} in a split, "
-            + $"{_coverage.Dispatches} dispatched, {_coverage.NamesRefused} refused because of their name, "
+            + $"{_coverage.Dispatches} dispatched, {_coverage.NamesRefused} rejected because of their name, "
             + $"{_coverage.Faults} faults, {_coverage.Messages} messages; "
             + $"longest time without faults until all nodes agreed: {_maxSettleTime.TotalSeconds:F1} s"));
         if (Seeds.Count == 1 && _last is { } report) Console.WriteLine($"trace hash {report.TraceHash:x16} after {report.Steps} steps");

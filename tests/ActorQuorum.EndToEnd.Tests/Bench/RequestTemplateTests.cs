@@ -43,7 +43,7 @@ public sealed class RequestTemplateTests
     {
         var token = new string('t', 127);
         Should.Throw<CommandFailedException>(() => RequestTemplate.Get(Keys, "127.0.0.1:2379", isSerializable: true, token)).Message
-            .ShouldBe("the user's name is too long for `aq bench`: the token has more than 126 characters.");
+            .ShouldBe("the user name is too long for `aq bench`: the token has more than 126 characters.");
     }
 
     [Fact]

@@ -120,8 +120,8 @@ public sealed class EtcdFlagTests : IDisposable
         Load(flags).Warnings.ShouldHaveSingleItem().ShouldStartWith($"ignores {name}");
 
     [Theory]
-    [InlineData("--force-new-cluster", "--force-new-cluster: it is refused")]
-    [InlineData("--unsafe-no-fsync=true", "--unsafe-no-fsync: it is refused")]
+    [InlineData("--force-new-cluster", "--force-new-cluster: it is rejected")]
+    [InlineData("--unsafe-no-fsync=true", "--unsafe-no-fsync: it is rejected")]
     [InlineData("--enable-v2", "only the v3 API")]
     [InlineData("--discovery-srv example.org", "--initial-cluster")]
     [InlineData(Https + " --client-crl-file x", "clients are not asked for certificates")]
@@ -141,8 +141,8 @@ public sealed class EtcdFlagTests : IDisposable
         Should.Throw<ConfigurationException>(() => Load(flags)).Message.ShouldContain(message);
 
     [Theory]
-    [InlineData("name: a\nforce-new-cluster: true\n", ":2: force-new-cluster is refused")]
-    [InlineData("client-transport-security:\n  auto-tls: true\n", ":2: auto-tls is refused")]
+    [InlineData("name: a\nforce-new-cluster: true\n", ":2: force-new-cluster is rejected")]
+    [InlineData("client-transport-security:\n  auto-tls: true\n", ":2: auto-tls is rejected")]
     [InlineData("name: a\n\tdata-dir: b\n", "not valid YAML")]
     [InlineData("name: &a x\ndata-dir: *a\n", "without aliases")]
     [InlineData("x: [[[[[[[[[[[[[[[[[[1]]]]]]]]]]]]]]]]]]\n", "more than 16 levels")]

@@ -16,13 +16,14 @@ internal static class DebugCommand
     {
         var node = new Argument<string?>("NODE")
         {
-            Description = "The name or id of a member, or the client address (host:port) of any node.", Arity = ArgumentArity.ZeroOrOne,
+            Description = "The name or ID of a member, or the client address (host:port) of any node.", Arity = ArgumentArity.ZeroOrOne,
         };
         var all = new Option<bool>("--all") { Description = "Show all members, side by side." };
         var client = new ClientOptions(OutputFormat.Table);
         var command = new DocumentedCommand(
             "debug",
-            "Shows the internal state of a node, such as its log, followers and queues. Works without a majority.",
+            "Shows the internal state of a node, such as its log, followers and queues. The command also works when the cluster has no "
+            + "quorum.",
             "aq debug n1",
             "aq debug 127.0.0.1:2392",
             "aq debug --all",
@@ -35,7 +36,7 @@ internal static class DebugCommand
         command.SetAction(async (parsed, _) =>
         {
             if (parsed.GetValue(node) is null == !parsed.GetValue(all))
-                throw new CommandFailedException(ExitCode.Usage, "pass either a NODE (its name, id or client address) or --all, not both.");
+                throw new CommandFailedException(ExitCode.Usage, "pass either a NODE (its name, ID or client address) or --all, not both.");
             using var etcd = client.Connect(parsed);
             var targets = await FindTargetsAsync(etcd, parsed.GetValue(node));
             var dumps = await Task.WhenAll(targets.Select(target => GetDumpAsync(etcd, target)));

@@ -15,7 +15,8 @@ internal static class DoctorCommand
         var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "doctor",
-            "Checks all members, from versions and clocks to disks and certificates. Exits with 1 and gives advice if something is wrong.",
+            "Diagnoses every member and suggests a remedy for each problem. The checks cover connections, versions, clocks, disks, memory, "
+            + "certificates and backups. The command exits with 1 if a check fails.",
             "aq doctor",
             "aq doctor --endpoints 127.0.0.1:2391 -o json");
         var clusters = new ClusterOptions();

@@ -13,17 +13,17 @@ internal static class GiveUpCommand
 {
     public static Command Build()
     {
-        var keys = new Argument<string[]>("keys") { Description = "The keys to give up, as text or as this command lists them." };
-        var all = new Option<bool>("--all") { Description = "Give up all keys that are known to be lost." };
+        var keys = new Argument<string[]>("keys") { Description = "The keys to discard, as text or as this command lists them." };
+        var all = new Option<bool>("--all") { Description = "Discard all keys that are known to be lost." };
         var withoutAbsent = new Option<bool>("--without-absent")
         {
-            Description = "Continue although a member does not answer. Its copies of the values are discarded when it returns.",
+            Description = "Continue even if a member does not respond. That member's copies of the values are discarded when it returns.",
         };
         var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "give-up",
-            "Lists the keys whose values are damaged on all members, or gives them up. A key whose current value is lost is deleted. "
-            + "The history of all keys is compacted past the lost values.",
+            "Lists or discards keys whose values are corrupt on every member. Without arguments, the command only lists the keys. "
+            + "Discarding deletes each key whose current value is lost, and compacts the history of all keys past the lost values.",
             "aq give-up",
             "aq give-up config/app",
             "aq give-up --all")
@@ -64,7 +64,7 @@ internal static class GiveUpCommand
             catch (CallFailedException e) when (e.Failure is CallFailure.AnswerLost or CallFailure.Unavailable || found.Count > 0)
             {
                 throw new CommandFailedException(
-                    ExitCode.OutcomeUnknown, $"outcome unknown: {endpoint.Address}: {e.Message}. It is safe to repeat the command.", e);
+                    ExitCode.OutcomeUnknown, $"outcome unknown: {endpoint.Address}: {e.Message}. It is safe to retry the command.", e);
             }
             catch (CallFailedException e)
             {
@@ -76,7 +76,9 @@ internal static class GiveUpCommand
         if (request.Keys.Except(found).ToList() is { Count: > 0 } kept)
         {
             throw new CommandFailedException(
-                ExitCode.Failed, $"not known to be lost, and left unchanged: {string.Join(", ", kept)}. `aq give-up` lists the lost keys.");
+                ExitCode.Failed,
+                $"these keys are not known to be lost, and were left unchanged: {string.Join(", ", kept)}. "
+                + "`aq give-up` lists the lost keys.");
         }
 
         if (found.Count == 0 && format != OutputFormat.Json) Console.WriteLine("No value is known to be lost.");
@@ -93,9 +95,9 @@ internal static class GiveUpCommand
         }
 
         if (response.RefusedIndex > 0)
-            Console.WriteLine($"The write in entry {response.RefusedIndex} needed a lost value, and was refused.");
+            Console.WriteLine($"The write in entry {response.RefusedIndex} was rejected because it needed a lost value.");
         Console.WriteLine(isListing
-            ? $"{(response.More ? "More keys are lost. " : "")}To give keys up, repeat this command with their names, or with --all."
+            ? $"{(response.More ? "More keys are lost. " : "")}To discard keys, run this command again with their names, or with --all."
             : $"The history now begins at revision {response.OldestRevision}.");
     }
 }

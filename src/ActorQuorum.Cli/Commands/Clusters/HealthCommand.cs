@@ -13,14 +13,16 @@ internal static class HealthCommand
     public static Command Build()
     {
         var client = new ClientOptions(OutputFormat.Simple);
-        var live = new Option<bool>("--live") { Description = "Check only that the node works, even if it has no quorum." };
+        var live = new Option<bool>("--live") { Description = "Check only liveness, which does not require a quorum." };
         var ready = new Option<bool>("--ready")
         {
-            Description = "Check only readiness, which a full store passes. Use it where a failure takes the node out of service.",
+            Description = "Check only readiness, which succeeds even if the store is full. Use it for a probe that takes the node out of "
+                + "service.",
         };
         var command = new DocumentedCommand(
             "health",
-            "Checks that each endpoint is ready, and that the cluster accepts writes. Exits with 1 otherwise. It needs no login.",
+            "Checks that each endpoint is ready and that the cluster accepts writes. The command exits with 1 if a check fails, and does "
+            + "not require a login.",
             "aq health",
             "aq health --live --endpoints 127.0.0.1:2391 --timeout 2s")
         {
@@ -70,7 +72,7 @@ internal static class HealthCommand
         {
             foreach (var (address, answer) in results)
             {
-                var failure = answer.Failure == answer.Refusal ? "refuses writes" : $"is not {state}";
+                var failure = answer.Failure == answer.Refusal ? "rejects writes" : $"is not {state}";
                 Console.WriteLine(answer.Failure is null ? $"{address} is {state}" : $"{address} {failure}: {answer.Failure}");
             }
         }

@@ -11,7 +11,7 @@ internal static class MemberCommand
 {
     public static Command Build() => new DocumentedCommand(
         "member",
-        "Adds, removes, promotes and updates members of a running cluster.",
+        "Changes the membership of a running cluster, or transfers leadership.",
         "aq member add n4=127.0.0.1:7104,127.0.0.1:2394",
         "aq run -c n4.conf --join 127.0.0.1:2391   # then start n4",
         "aq member remove n1",
@@ -24,11 +24,12 @@ internal static class MemberCommand
     private static DocumentedCommand BuildAdd()
     {
         var added = MemberSyntax.NewMembers();
-        var learner = new Option<bool>("--learner") { Description = "Add learners, which have no vote until you promote them." };
+        var learner = new Option<bool>("--learner") { Description = "Add the members as learners, which do not vote until promoted." };
         return WithChangeAction(
             new(
                 "add",
-                "Adds members. They become voters once all of them have caught up. Start each one afterwards with cluster.join set.",
+                "Adds one or more members to the cluster. Afterwards, start each new node with cluster.join set. The new members become "
+                + "voters when all of them have caught up with the leader.",
                 "aq member add n4=127.0.0.1:7104,127.0.0.1:2394",
                 "aq member add n4=127.0.0.1:7104,127.0.0.1:2394 n5=127.0.0.1:7105,127.0.0.1:2395",
                 "aq member add n4=127.0.0.1:7104,127.0.0.1:2394 --learner")
@@ -76,7 +77,7 @@ internal static class MemberCommand
     {
         var promoted = MemberSyntax.ExistingMembers();
         return WithChangeAction(
-            new("promote", "Turns learners into voters after they have caught up.", "aq member promote n4") { promoted },
+            new("promote", "Promotes learners to voters after they have caught up.", "aq member promote n4") { promoted },
             async (parsed, etcd) =>
             {
                 var voters = await FindAsync(etcd, parsed.GetRequiredValue(promoted));
@@ -89,8 +90,8 @@ internal static class MemberCommand
     private static DocumentedCommand BuildUpdate()
     {
         var moved = MemberSyntax.ExistingMember();
-        var peer = MemberSyntax.Address("--peer", "The new address for other members.");
-        var client = MemberSyntax.Address("--client", "The new address for clients.");
+        var peer = MemberSyntax.Address("--peer", "The new peer address, to which other members connect.");
+        var client = MemberSyntax.Address("--client", "The new client address.");
         var command = new DocumentedCommand(
             "update",
             "Changes the stored addresses of a member. Stop the member first, and start it with the new addresses afterwards.",

@@ -15,7 +15,7 @@ internal static class MemberSyntax
     /// <summary>Creates the argument for one or more new members, each written as NAME=PEER or NAME=PEER,CLIENT.</summary>
     public static Argument<AddedMember[]> NewMembers() => new("member")
     {
-        Description = "The member's name, its address for other members, and its address for clients.",
+        Description = "The new member's name, its peer address (for other members) and its client address.",
         HelpName = "NAME=PEER,CLIENT",
         Arity = ArgumentArity.OneOrMore,
         CustomParser = result => [.. result.Tokens.Select(token => Parse(token.Value, result)).OfType<AddedMember>()],
@@ -23,7 +23,7 @@ internal static class MemberSyntax
 
     public static Argument<string[]> ExistingMembers() => new("member")
     {
-        Description = "The name of the member, or its id as in `aq members`.",
+        Description = "The name of the member, or its ID as shown by `aq members`.",
         HelpName = "NAME|ID",
         Arity = ArgumentArity.OneOrMore,
     };

@@ -16,18 +16,21 @@ internal static class MirrorCommand
     {
         var command = new DocumentedCommand(
             "mirror",
-            "Copies the keys of a running etcd or ActorQuorum into an empty one, and follows their changes until Ctrl-C. "
-            + "Run it again to continue.",
+            "Copies the keys of a running cluster to an empty one, and keeps them in sync. Either cluster can be etcd or ActorQuorum. The "
+            + "mirror runs until you press Ctrl-C, and resumes when you run the same command again.",
             "aq mirror --from 10.0.0.1:2379 --to 10.0.1.1:2391",
             "aq mirror --from 10.0.0.1:2379 --to 10.0.1.1:2391 --finish");
         var (from, to) = (new SideOptions(command, "--from", "source"), new SideOptions(command, "--to", "target"));
         var file = Add(command, "--state", "FILE", "The file that records the progress [default: mirror.state].");
-        var finish = new Option<bool>("--finish") { Description = "Copy the rest, verify both sides, add the leases, and end the mirror." };
+        var finish = new Option<bool>("--finish")
+        {
+            Description = "Copy the remaining changes, verify that both clusters have the same keys, copy the leases, and end the mirror.",
+        };
         var alone = new Option<bool>("--without-source")
         {
-            Description = "With --finish: end the mirror with the keys that the target has, because the source is lost.",
+            Description = "Use with --finish when the source is lost: end the mirror with the keys that the target already has.",
         };
-        var timeout = new DurationOption("--timeout", "How long to keep trying a cluster", TimeSpan.FromMinutes(1));
+        var timeout = new DurationOption("--timeout", "How long to retry requests to a cluster", TimeSpan.FromMinutes(1));
         command.Add(finish);
         command.Add(alone);
         command.Add(timeout);
@@ -47,7 +50,8 @@ internal static class MirrorCommand
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {
-                if (parsed.GetValue(finish)) throw new CommandFailedException(ExitCode.Failed, "stopped, and not verified. Run it again.");
+                if (parsed.GetValue(finish)) throw new CommandFailedException(ExitCode.Failed, "interrupted before the target was "
+                    + "verified. Run the command again.");
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -62,8 +66,8 @@ internal static class MirrorCommand
     /// <summary>A supervisor can start the mirror again at any time, so this never writes to the target.</summary>
     private static void ReportEnded(MirrorState state, bool finishes)
     {
-        var text = $"this mirror has finished at revision {state.Revision} of the source, and leaves the target to its clients. "
-            + "It copies no later changes. To mirror again, use an empty target and a new --state.";
+        var text = $"this mirror has finished at revision {state.Revision} of the source, and does not copy later changes. To mirror "
+            + "again, use an empty target and a new --state.";
         if (!finishes) throw new CommandFailedException(ExitCode.Failed, text);
         Console.WriteLine($"Nothing to do: {text}");
     }
@@ -83,7 +87,8 @@ internal static class MirrorCommand
         if (state.IsNew && await target.ReadAsync(keysOnly: true).AnyAsync(stop))
         {
             throw new CommandFailedException(
-                ExitCode.Failed, "the target has keys, which a mirror would delete. Use an empty cluster, or the --state of its mirror.");
+                ExitCode.Failed, "the target has keys, which a mirror would delete. Use an empty cluster, or pass the --state file of the "
+                    + "mirror that wrote these keys.");
         }
 
         using var notes = new LeaseNotes($"{state.Path}.leases");
@@ -103,11 +108,11 @@ internal static class MirrorCommand
     /// <summary>The usual variables do not apply, so that one cluster never gets the other's password.</summary>
     private sealed class SideOptions(Command command, string name, string side)
     {
-        private readonly Option<string?> _endpoints = Add(command, name, "HOST:PORT,...", $"The {side}'s addresses.", isRequired: true);
-        private readonly Option<string?> _user = Add(command, $"{name}-user", "NAME[:PASSWORD]", $"The user in the {side}.");
-        private readonly Option<string?> _authority = Add(command, $"{name}-cacert", "FILE", $"The {side}'s certificate authority.");
-        private readonly Option<string?> _certificate = Add(command, $"{name}-cert", "FILE", $"The certificate for the {side}.");
-        private readonly Option<string?> _key = Add(command, $"{name}-key", "FILE", "The private key of that certificate.");
+        private readonly Option<string?> _endpoints = Add(command, name, "HOST:PORT,...", $"The {side}'s endpoints.", isRequired: true);
+        private readonly Option<string?> _user = Add(command, $"{name}-user", "NAME[:PASSWORD]", $"The login for the {side}.");
+        private readonly Option<string?> _authority = Add(command, $"{name}-cacert", "FILE", $"The {side}'s CA certificate.");
+        private readonly Option<string?> _certificate = Add(command, $"{name}-cert", "FILE", $"The client certificate for the {side}.");
+        private readonly Option<string?> _key = Add(command, $"{name}-key", "FILE", $"The private key of {name}-cert.");
 
         public string[] ListAddresses(ParseResult parsed) => parsed.GetValue(_endpoints)!.Split(',', StringSplitOptions.TrimEntries);
 

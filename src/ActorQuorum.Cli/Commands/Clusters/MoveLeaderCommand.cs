@@ -16,7 +16,7 @@ internal static class MoveLeaderCommand
         var successor = MemberSyntax.ExistingMember();
         var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
-            "move-leader", "Hands the leadership over to a member. One of the endpoints must be the leader.", "aq member move-leader n2")
+            "move-leader", "Transfers leadership to a member. The endpoints must include the current leader.", "aq member move-leader n2")
         {
             successor,
         };
@@ -34,7 +34,7 @@ internal static class MoveLeaderCommand
             }
             catch (CallFailedException e)
             {
-                throw new CommandFailedException(ExitCode.Failed, $"{leader.Address}: {e.Message}. `aq status` shows who leads now.", e);
+                throw new CommandFailedException(ExitCode.Failed, $"{leader.Address}: {e.Message}. `aq status` shows the leader.", e);
             }
 
             if (client.Format(parsed) == OutputFormat.Simple) Console.WriteLine($"Member {Show.Id(target.ID)} is the leader");

@@ -13,7 +13,7 @@ internal static class SnapshotCommand
     {
         var command = new DocumentedCommand(
             "snapshot",
-            "Saves a snapshot of a running node, inspects or exports a snapshot, or restores a data directory from a snapshot.",
+            "Saves, inspects, restores and exports backups (snapshot files).",
             "aq snapshot save backup.snap --endpoints 127.0.0.1:2392",
             "aq snapshot status backup.snap",
             "aq snapshot restore backup.snap -c config/n1.conf")
@@ -25,11 +25,11 @@ internal static class SnapshotCommand
 
     private static DocumentedCommand BuildSave()
     {
-        var file = new Argument<string>("FILE") { Description = "The new file. It must not exist yet. - is standard output." };
+        var file = new Argument<string>("FILE") { Description = "The file to create, or - for standard output. It must not exist." };
         var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "save",
-            "Saves the data of a running node to a file, and verifies the file.",
+            "Saves a backup of a running node to a file, and verifies the file.",
             "aq snapshot save backup.snap --endpoints 127.0.0.1:2392",
             "aq snapshot save - > backup.snap")
         {
@@ -63,7 +63,7 @@ internal static class SnapshotCommand
 
     private static DocumentedCommand BuildStatus()
     {
-        var file = new Argument<string>("FILE") { Description = "A snapshot of ActorQuorum or of etcd." };
+        var file = new Argument<string>("FILE") { Description = "An ActorQuorum or etcd snapshot file." };
         var skipHashCheck = SnapshotRestoreCommand.CreateSkipHashCheck();
         var output = new OutputOption(OutputFormat.Simple);
         var command = new DocumentedCommand(

@@ -19,16 +19,18 @@ internal static class SnapshotExportCommand
     public static Command Build()
     {
         var backup = new Argument<string>("BACKUP") { Description = "A file from `aq snapshot save`." };
-        var file = new Argument<string>("FILE") { Description = "The new file. It must not exist yet." };
-        var etcd = new Option<bool>("--etcd") { Description = "Write the format of etcd's snapshots.", Required = true };
+        var file = new Argument<string>("FILE") { Description = "The file to create. It must not exist." };
+        var etcd = new Option<bool>("--etcd") { Description = "Write the file in etcd's snapshot format.", Required = true };
         var passwords = new Option<string[]>("--password")
         {
-            Description = "Give a user a password that etcd can check. Asks for it if it is missing. Repeat it for each user.",
+            Description = "Set a user's password in etcd's format. The command prompts for PASSWORD if you omit it. Repeat the option for "
+                + "each user.",
             HelpName = "NAME[:PASSWORD]",
         };
         var command = new DocumentedCommand(
             "export",
-            "Converts a backup into a file for `etcdutl snapshot restore`, and says what etcd cannot hold.",
+            "Converts a backup into a snapshot that etcd can restore. Restore the file with `etcdutl snapshot restore`. The command warns "
+            + "about data that etcd cannot store.",
             "aq snapshot export --etcd backup.snap etcd.db")
         {
             backup, file, etcd, passwords,
@@ -43,7 +45,7 @@ internal static class SnapshotExportCommand
         var scratch = $"{path}.part";
         NewFile.Check(path, createsFolder: true);
         using var file = SnapshotSummary.Open(source);
-        if (BoltHeader.IsPresent(file)) throw new CommandFailedException(ExitCode.Usage, $"{source} is already a snapshot of etcd.");
+        if (BoltHeader.IsPresent(file)) throw new CommandFailedException(ExitCode.Usage, $"{source} is already an etcd snapshot.");
         Dictionary<string, string> passwords = [];
         foreach (var (name, password) in users.Select(user => Login.Split(user)))
         {
@@ -112,7 +114,7 @@ internal static class SnapshotExportCommand
         Console.WriteLine($"""
             Exported revision {view.Revision} to {path}. Restore it on every member with `etcdutl snapshot restore`.
             Keys: {view.Keys.Live}. Leases: {view.Keys.Leases.Count}. Users: {view.Auth.Users.Count}. Roles: {view.Auth.Roles.Count}.
-            etcd gets the keys that processors have written, but runs no processors, and remembers no retries or idempotency keys.
+            The export has the keys that processors wrote, but etcd does not run processors or remember retries and idempotency keys.
             """);
     }
 

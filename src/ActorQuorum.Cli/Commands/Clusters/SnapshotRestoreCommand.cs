@@ -17,22 +17,22 @@ namespace ActorQuorum.Cli.Commands.Clusters;
 internal sealed class SnapshotRestoreCommand
 {
     private const string JumpNote =
-        "Its revision and term jump ahead, so fencing tokens keep rising, and watches of lost changes end as compacted.";
+        "Its revision and term jump ahead, so that fencing tokens keep increasing and watches of lost changes end as compacted.";
 
-    private readonly Argument<string> _file = new("FILE") { Description = "A snapshot of ActorQuorum or of etcd." };
+    private readonly Argument<string> _file = new("FILE") { Description = "An ActorQuorum or etcd snapshot file." };
 
     private readonly Option<string?> _directory = new("--data-dir")
     {
-        Description = "The new data directory [default: node.data-dir in the configuration, or NAME.etcd without one].", HelpName = "DIR",
+        Description = "The data directory to create [default: node.data-dir, or NAME.etcd without a configuration].", HelpName = "DIR",
     };
 
     private readonly Option<bool> _allMembers = new("--all-members")
     {
-        Description = "Restore this node as one of all configured members. Run the same command for each of them. "
-            + "A snapshot of etcd and --initial-cluster imply this option.",
+        Description = "Restore this node as one member of the whole configured cluster. Run the same command for every member. An etcd "
+            + "snapshot and --initial-cluster each imply this option.",
     };
 
-    private readonly Option<long> _bump = new("--bump-revision") { Description = "Raise the revision by at least N.", HelpName = "N" };
+    private readonly Option<long> _bump = new("--bump-revision") { Description = "Advance the revision by at least N.", HelpName = "N" };
 
     private readonly Option<bool> _markCompacted = new("--mark-compacted")
     {
@@ -47,7 +47,7 @@ internal sealed class SnapshotRestoreCommand
 
     public static Option<bool> CreateSkipHashCheck() => new("--skip-hash-check")
     {
-        Description = "Accept a snapshot of etcd without a matching hash, such as a copy of member/snap/db.",
+        Description = "Accept an etcd snapshot without a matching hash, such as a copy of member/snap/db.",
     };
 
     private static void Warn(string warning) => Console.Error.WriteLine($"WARNING. {warning}");
@@ -57,11 +57,11 @@ internal sealed class SnapshotRestoreCommand
     private static void PrintFounders(NodeOptions options, IdentityFile identity)
     {
         var names = string.Join(", ", options.Members.Select(member => member.Name).Order(StringComparer.Ordinal));
-        Print($"The new cluster is named {options.ClusterName}, and has the id {identity.ClusterId:x16}. Its members are: {names}.");
+        Print($"The new cluster is named {options.ClusterName}, and has the ID {identity.ClusterId:x16}. Its members are: {names}.");
         Console.WriteLine(options.Members.Count == 1
             ? "Start the node with the same name and cluster name."
-            : "Stop all members first: if this file was restored before, that cluster has the same id, and would take this member back.\n"
-                + "Restore the same file with the same options on every member, and check that each prints this id.\n"
+            : "Stop all members first: a cluster restored earlier from this file has the same ID, and this member would rejoin it.\n"
+                + "Restore the same file with the same options on every member, and check that each prints this ID.\n"
                 + "Then start them all. The cluster elects its first leader when all members are running.");
     }
 
@@ -69,9 +69,9 @@ internal sealed class SnapshotRestoreCommand
     {
         var command = new DocumentedCommand(
             "restore",
-            "Creates a data directory from a snapshot, for a new cluster with a new id. A snapshot of ActorQuorum makes the node a "
-            + "single-node cluster with a higher term and revision: restore only one member and add the others, or use --all-members. "
-            + "A snapshot of etcd is restored on every member, as with etcdutl.",
+            "Creates the data directory of a new cluster from a snapshot. The cluster gets a new ID. An ActorQuorum snapshot is restored "
+            + "as a single-node cluster with a higher term and revision, so restore only one member and add the others, or use "
+            + "--all-members. Restore an etcd snapshot on every member, as with etcdutl.",
             "aq snapshot restore backup.snap -c config/n1.conf",
             "aq snapshot restore backup.snap -c config/n1.conf --all-members",
             "aq snapshot restore etcd.db --name a --data-dir data/a --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380")
@@ -92,7 +92,7 @@ internal sealed class SnapshotRestoreCommand
         var isConfigured = IsConfigured(parsed);
         var options = isConfigured ? _configuration.Load(parsed) : _etcd.ToOptions(parsed, sources);
         foreach (var warning in options.Warnings) ErrorLine.Write(warning);
-        foreach (var ignored in _etcd.FindIgnored(parsed)) Warn($"{ignored} is ignored, because a node has no such setting.");
+        foreach (var ignored in _etcd.FindIgnored(parsed)) Warn($"{ignored} is ignored, because ActorQuorum has no such setting.");
         foreach (var setting in isConfigured ? [] : EtcdRestoreFlags.FindReplaced(sources))
             Warn($"{setting.Origin} is ignored, because {flag} describes the cluster.");
         return options;
@@ -145,7 +145,7 @@ internal sealed class SnapshotRestoreCommand
         // With -n alone, the node could choose a subdirectory with its name.
         List<string> settings = [$"node.data-dir={options.DataDirectory}"];
         if (_configuration.GetName(parsed) is not null) settings.Insert(0, $"node.name={options.Name}");
-        Console.WriteLine("The configuration has another directory. Change it, or always start the node with this command:");
+        Console.WriteLine("The configuration names a different data directory. Change it, or always start the node with this command:");
         Console.WriteLine($"  {ThisProgram.FormatCommandLine(["run", .. _configuration.Repeat(parsed, settings)])}");
     }
 
@@ -156,12 +156,13 @@ internal sealed class SnapshotRestoreCommand
         foreach (var warning in snapshot.Warnings) Warn(warning);
         if (snapshot.LargestBytes > options.Limits.RequestSizeBytes)
         {
-            Warn($"A key has {snapshot.LargestBytes} bytes with its value, but limits.request-size is {options.Limits.RequestSizeBytes} "
-                + "bytes. Clients can read it. Raise the limit, so that they can also write it again.");
+            Warn($"The largest key-value pair has {snapshot.LargestBytes} bytes, but limits.request-size is "
+                + $"{options.Limits.RequestSizeBytes} bytes. Clients can read the key, but cannot write it again unless you raise the "
+                + "limit.");
         }
 
         Print($"""
-            Restored {options.Name} to {options.DataDirectory} from a snapshot of etcd at revision {view.Revision}.
+            Restored {options.Name} to {options.DataDirectory} from an etcd snapshot at revision {view.Revision}.
             Keys: {view.Keys.Live}. Leases: {view.Keys.Leases.Count}. Users: {view.Auth.Users.Count}. Roles: {view.Auth.Roles.Count}.
             Authentication is {(view.Auth.IsEnabled ? "enabled" : "disabled")}.
             """);
@@ -177,7 +178,7 @@ internal sealed class SnapshotRestoreCommand
         OfflineNode.WarnAboutClock(new(now, head.Created));
         PrintOrigin(options, head);
         Print($"""
-            It is now a single-node cluster with id {identity.ClusterId:x16}, and cannot communicate with nodes of the old cluster.
+            It is now a single-node cluster with ID {identity.ClusterId:x16}, and cannot communicate with nodes of the old cluster.
             {JumpNote}
             Restore only this member: without --all-members, every restore creates a separate cluster.
             Start it, add the other members with `aq member add`, and start them with --join and empty data directories.

@@ -18,7 +18,8 @@ internal static class StatusCommand
         var client = new ClientOptions(OutputFormat.Table);
         var command = new DocumentedCommand(
             "status",
-            "Shows the role, term, log, size, version, feature level and data directory of each endpoint, or why it does not answer.",
+            "Shows the role, log position, size and problems of each endpoint. The output includes the term, version, feature level and "
+            + "data directory, or the reason why an endpoint does not respond.",
             "aq status",
             "aq status -o json",
             "aq status --endpoints 127.0.0.1:2391,127.0.0.1:2392 --timeout 1s");

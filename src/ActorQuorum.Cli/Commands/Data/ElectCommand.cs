@@ -14,7 +14,7 @@ internal static class ElectCommand
 {
     public static Command Build()
     {
-        var name = new Argument<string>("NAME") { Description = "The election." };
+        var name = new Argument<string>("NAME") { Description = "The name of the election." };
         var value = new Argument<string?>("VALUE")
         {
             Description = "The value that other clients see while this process is the leader.", Arity = ArgumentArity.ZeroOrOne,
@@ -22,8 +22,8 @@ internal static class ElectCommand
         var (session, space, client) = (new SessionOptions(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         var command = new DocumentedCommand(
             "elect",
-            "Takes part in an election among clients. Prints its key and VALUE when elected, and remains the leader until Ctrl-C. "
-            + "Without VALUE, it prints each new leader.",
+            "Campaigns in a leader election among clients, or observes the election. With VALUE, the command prints its key and VALUE when "
+            + "it is elected, and remains the leader until you press Ctrl-C. Without VALUE, it prints each new leader.",
             "aq elect scheduler host7:9000",
             "aq elect scheduler")
         {

@@ -14,7 +14,7 @@ internal static class KeyCommands
     {
         var command = new DocumentedCommand(
             "put",
-            "Writes a key. Prints OK when a majority of the nodes has it on disk.",
+            "Sets the value of a key. The command prints OK when a majority of the nodes has written the change to disk.",
             "aq put greeting hello",
             "aq put greeting hello --namespace shop",
             "aq put settings --file settings.json",
@@ -36,10 +36,11 @@ internal static class KeyCommands
 
     public static Command BuildGet()
     {
-        var valueOnly = new Option<bool>("--print-value-only") { Description = "Print only the values (plain output only)." };
+        var valueOnly = new Option<bool>("--print-value-only") { Description = "Print only the values (with the simple output format)." };
         var command = new DocumentedCommand(
             "get",
-            "Prints each matching key on one line and its value on the next. The result includes all acknowledged writes.",
+            "Reads a key or a range of keys. The command prints each key on one line and its value on the next. Reads are linearizable by "
+            + "default, so the result includes all acknowledged writes.",
             "aq get greeting",
             "aq get greeting --print-value-only",
             "aq get user/ --prefix -o table",
@@ -67,7 +68,7 @@ internal static class KeyCommands
     {
         var command = new DocumentedCommand(
             "del",
-            "Deletes keys and prints how many were deleted.",
+            "Deletes a key or a range of keys, and prints how many were deleted.",
             "aq del greeting",
             "aq del user/ --prefix --prev-kv",
             "aq del \"\" --prefix --namespace shop");
@@ -87,12 +88,12 @@ internal static class KeyCommands
 
     public static Command BuildCompact()
     {
-        var revision = new Argument<long>("REVISION") { Description = "The oldest revision that can still be read." };
+        var revision = new Argument<long>("REVISION") { Description = "The oldest revision that remains readable." };
         var physical = new Option<bool>("--physical") { Description = "Accepted for compatibility with etcdctl, but has no effect." };
         var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "compact",
-            "Deletes the history before a revision. Current values are kept.",
+            "Compacts the store by discarding the history before a revision. Current values are kept.",
             "aq compact 1000",
             "aq compact 1000 --physical")
         {

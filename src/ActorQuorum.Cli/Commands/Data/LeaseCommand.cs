@@ -14,7 +14,8 @@ internal static class LeaseCommand
 
     public static Command Build() => new DocumentedCommand(
         "lease",
-        "Manages leases. If a lease is not renewed in time, it expires and its keys are deleted.",
+        "Manages leases, which give keys a time to live (TTL). When a lease gets no keep-alive within its TTL, it expires and its keys are "
+        + "deleted.",
         "aq lease grant 60s",
         "aq put host/a 10.0.0.1 --lease 32695410dcc0ca06",
         "aq lease keep-alive 32695410dcc0ca06",
@@ -27,11 +28,11 @@ internal static class LeaseCommand
     private static DocumentedCommand BuildGrant()
     {
         var time = LeaseSyntax.TimeToLive();
-        var id = LeaseSyntax.Option("--id", "The id of the new lease, in hexadecimal. By default, the node chooses one.");
+        var id = LeaseSyntax.Option("--id", "The ID of the new lease, in hexadecimal. By default, the node chooses one.");
         return WithAction(
             new(
                 "grant",
-                "Grants a lease, and prints its id.",
+                "Creates a lease with a TTL, and prints its ID.",
                 "aq lease grant 60s",
                 "aq lease grant 10m --id a1",
                 "aq lease grant 60s -o json") { time, id },
@@ -63,7 +64,7 @@ internal static class LeaseCommand
         var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "keep-alive",
-            "Renews a lease until you stop the command, or until the lease expires.",
+            "Keeps a lease alive until you stop the command or the lease expires.",
             "aq lease keep-alive 32695410dcc0ca06",
             "aq lease keep-alive 32695410dcc0ca06 --once")
         {
@@ -93,7 +94,7 @@ internal static class LeaseCommand
     private static DocumentedCommand BuildList()
     {
         var client = new ClientOptions(OutputFormat.Simple);
-        var command = new DocumentedCommand("list", "Lists the ids of all leases.", "aq lease list", "aq lease list -o json");
+        var command = new DocumentedCommand("list", "Lists the IDs of all leases.", "aq lease list", "aq lease list -o json");
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
@@ -107,9 +108,9 @@ internal static class LeaseCommand
     private static DocumentedCommand BuildShow()
     {
         var id = LeaseSyntax.Id();
-        var keys = new Option<bool>("--keys") { Description = "Also print its keys." };
+        var keys = new Option<bool>("--keys") { Description = "Also print the keys that are attached to the lease." };
         var command = new DocumentedCommand(
-            "show", "Shows how long a lease has left.", "aq lease show 32695410dcc0ca06", "aq lease show 32695410dcc0ca06 --keys")
+            "show", "Shows the remaining TTL of a lease.", "aq lease show 32695410dcc0ca06", "aq lease show 32695410dcc0ca06 --keys")
         {
             id, keys,
         };

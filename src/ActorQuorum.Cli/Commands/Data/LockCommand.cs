@@ -11,17 +11,17 @@ internal static class LockCommand
 {
     public static Command Build()
     {
-        var name = new Argument<string>("NAME") { Description = "The lock." };
+        var name = new Argument<string>("NAME") { Description = "The name of the lock." };
         var words = new Argument<string[]>("COMMAND")
         {
-            Description = "The command to run under the lock, after --.", Arity = ArgumentArity.ZeroOrMore,
+            Description = "The command to run while the lock is held. Put it after --.", Arity = ArgumentArity.ZeroOrMore,
         };
         var wait = new DurationOption("--wait", "How long to wait for the lock", Timeout.InfiniteTimeSpan);
         var (session, space, client) = (new SessionOptions(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         var command = new DocumentedCommand(
             "lock",
-            "Acquires a lock and runs a command while holding it. "
-            + "Without a command, it prints the lock's key and its holder, and holds the lock until Ctrl-C.",
+            "Runs a command while holding a distributed lock. Without a command, aq prints the lock's key and holder, and holds the lock "
+            + "until you press Ctrl-C.",
             "aq lock backup -- ./backup.sh --full",
             "aq lock backup --wait 1s -- ./backup.sh",
             "aq lock backup")

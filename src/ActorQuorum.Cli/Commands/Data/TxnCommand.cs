@@ -23,18 +23,21 @@ internal static class TxnCommand
         var (space, client) = (new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         var command = new DocumentedCommand(
             "txn",
-            "Atomically executes the success requests if all comparisons are true, and the failure requests otherwise.",
+            "Runs an atomic transaction, such as a compare-and-swap. The transaction executes its success requests if all comparisons are "
+            + "true, and its failure requests otherwise.",
             "aq txn            # prompts for each part",
             "aq txn transfer.txt",
             "printf 'version(\"lock\") = \"0\"\\n\\nput lock me\\n\\nget lock\\n' | aq txn")
         {
             Details =
             [
-                "The language is the same as etcdctl's. It has three parts, separated by blank lines. Trailing parts may be omitted:",
-                "  compares    TARGET(\"KEY\") SIGN \"OPERAND\"    TARGET: value, version, create, mod, lease; SIGN: = != < >",
-                "  requests    put, get, del as on the command line, executed if all comparisons are true",
-                "  requests    the same, executed otherwise",
-                "Wrap text with spaces in \"...\", which allows \\n \\t \\r \\\" \\\\ \\xNN \\uNNNN, or in '...', which allows no escapes.",
+                "The syntax is that of etcdctl: three parts, separated by blank lines. Trailing parts are optional.",
+                "  comparisons        TARGET(\"KEY\") SIGN \"OPERAND\"",
+                "                     TARGET is value, version, create, mod or lease. SIGN is =, !=, < or >.",
+                "  success requests   put, get or del as on the command line, executed if all comparisons are true",
+                "  failure requests   put, get or del, executed otherwise",
+                "Quote text that contains spaces. Double quotes allow the escapes \\n \\t \\r \\\" \\\\ \\xNN and \\uNNNN.",
+                "Single quotes allow no escapes.",
             ],
         };
         command.Add(file);

@@ -16,11 +16,11 @@ internal static class WatchCommand
         {
             Description = "The first revision to print [default: the next one].", HelpName = "REVISION",
         };
-        var previous = new Option<bool>("--prev-kv") { Description = "Print the previous value, too." };
+        var previous = new Option<bool>("--prev-kv") { Description = "Also print the previous value." };
         var command = new DocumentedCommand(
             "watch",
-            "Prints each change to a key or range, until Ctrl-C. "
-            + "If a node stops, the watch resumes on another node, and no change is lost or printed twice.",
+            "Prints each change to a key or a range of keys until you press Ctrl-C. If a node stops, the watch resumes on another node "
+            + "without losing or repeating a change.",
             "aq watch greeting",
             "aq watch user/ --prefix --prev-kv",
             "aq watch \"\" --prefix --rev 1 -o json",

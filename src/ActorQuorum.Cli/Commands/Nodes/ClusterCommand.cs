@@ -10,7 +10,7 @@ internal static class ClusterCommand
     {
         var nodes = new Option<int?>("--nodes")
         {
-            Description = $"The number of nodes, from 1 to {PortPlan.MaxNodes} [default: 3, or as in --data-dir].", HelpName = "N",
+            Description = $"The number of nodes, from 1 to {PortPlan.MaxNodes} [default: 3, or the number in --data-dir].", HelpName = "N",
         };
         var directory = new Option<string?>("--data-dir")
         {
@@ -24,10 +24,11 @@ internal static class ClusterCommand
             HelpName = "P",
         };
         var tls = new Option<bool>("--tls") { Description = "Create certificates, and use TLS for clients and between the nodes." };
-        var debug = new Option<bool>("--debug", "-d") { Description = "Log debug messages too." };
+        var debug = new Option<bool>("--debug", "-d") { Description = "Also log debug messages." };
         var command = new DocumentedCommand(
             "cluster",
-            "Runs a whole cluster on this machine, with one process per node and a merged log. Stop it with q + Enter, Ctrl-C or SIGTERM.",
+            "Runs a local cluster for development, with one process for each node. The logs of all nodes are merged. To stop the cluster, "
+            + "type q and press Enter, press Ctrl-C, or send SIGTERM.",
             "aq cluster",
             "aq cluster kill n3",
             "aq cluster start n3",
@@ -46,8 +47,8 @@ internal static class ClusterCommand
             return new ProcessCluster(members, files, parsed.GetValue(debug)).RunAsync();
         });
         command.Add(BuildRequest(
-            "kill", "Kills a node immediately, like kill -9. Run it in another terminal and watch the election.", directory));
-        command.Add(BuildRequest("start", "Restarts a node that has exited.", directory));
+            "kill", "Kills a node of the local cluster, like kill -9. Run it in another terminal to see a failover.", directory));
+        command.Add(BuildRequest("start", "Restarts a node of the local cluster that has exited.", directory));
         return command;
     }
 

@@ -12,16 +12,16 @@ internal static class ConfigCommand
     public static Command Build()
     {
         var configuration = new ConfigurationOptions();
-        var changed = new Option<bool>("--changed") { Description = "Omit the keys that have their default." };
+        var changed = new Option<bool>("--changed") { Description = "Print only the settings that differ from their defaults." };
         var strict = new Option<bool>("--strict")
         {
-            Description = "Also refuse missing files, TLS files that do not match, and peers without TLS. By default, they are warnings.",
+            Description = "Treat missing files, mismatched TLS files and peer connections without TLS as errors instead of warnings.",
         };
         var output = new OutputOption(OutputFormat.Simple);
         var check = new DocumentedCommand(
             "check",
-            "Checks a node's configuration, and prints each setting and where it came from. Passwords are hidden. "
-            + "It refuses the settings that `aq run` refuses, but opens neither a port nor the data directory.",
+            "Validates a node's configuration, and prints each setting with its source. Passwords are hidden. The command rejects the same "
+            + "settings as `aq run`, but does not open a port or the data directory.",
             "aq config check -c config/n1.conf",
             "aq config check -c appsettings.json --changed");
         configuration.AddTo(check);
@@ -42,6 +42,6 @@ internal static class ConfigCommand
             foreach (var line in warnings.Concat(problems)) ErrorLine.Write(line);
             return problems.Count == 0 ? ExitCode.Ok : ExitCode.Usage;
         });
-        return new DocumentedCommand("config", "Checks a node's configuration.", "aq config check -c config/n1.conf") { check };
+        return new DocumentedCommand("config", "Validates a node's configuration.", "aq config check -c config/n1.conf") { check };
     }
 }

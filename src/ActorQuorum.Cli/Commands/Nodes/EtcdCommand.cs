@@ -23,11 +23,11 @@ internal static class EtcdCommand
     public static Command Build()
     {
         var flags = new Argument<string[]>("FLAGS") { Description = "etcd's flags.", Arity = ArgumentArity.ZeroOrMore };
-        var check = new Option<bool>("--check") { Description = "Print the settings that the flags stand for, and do not start." };
+        var check = new Option<bool>("--check") { Description = "Print the equivalent settings without starting the node." };
         var command = new DocumentedCommand(
             Name,
-            "Runs one node with etcd's flags, its ETCD_ variables or its YAML file. Names each flag that it ignores, and refuses those "
-            + "that would change a guarantee.",
+            "Runs one node from etcd's flags, environment variables or YAML file. The command reports each flag that it ignores, and "
+            + "rejects flags that would change a guarantee.",
             "aq etcd --data-dir data/one --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379",
             "aq etcd --config-file etcd.conf.yml --check")
         {
@@ -78,8 +78,8 @@ internal static class EtcdCommand
         var kept = StoredIdentity.Keep(options, stored);
         if (kept.KeptIdentity is not null && OwnIdentity.FindPreviousJoin(new LocalFileSystem(), options) is null)
         {
-            flags.Note("ignores --initial-cluster and its token, because they differ from those of the data directory. "
-                + "A restored cluster elects no leader until it has started once with the values of its restore.");
+            flags.Note("ignores --initial-cluster and its token, because they differ from the values in the data directory. "
+                + "A restored cluster elects no leader until it has started once with the values that were used to restore it.");
         }
 
         return kept;

@@ -14,8 +14,9 @@ internal static class ResetCommand
         var node = new OfflineNode();
         var command = new DocumentedCommand(
             "reset",
-            "Deletes the log, term, vote and data of a node that is stopped or running solo. The node keeps its name. "
-            + "It rejoins its cluster as a follower, and can vote once the cluster has readmitted it.",
+            "Deletes a node's data, so that it rejoins its cluster as an empty follower. The node must be stopped, or running alone after "
+            + "`aq solo`. It loses its log, term, vote and keys, but keeps its name, and can vote again when the cluster has readmitted "
+            + "it.",
             "aq reset -c config/n1.conf",
             "aq reset -c config/cluster.conf -n n2 --yes");
         node.AddTo(command);
@@ -37,7 +38,7 @@ internal static class ResetCommand
             $"""
             {options.Name} is empty. When it starts, it rejoins its cluster instead of forming a new one, and can vote once readmitted.
             If the cluster has since been recovered or restored, add the node to the new cluster and start it with --join.
-            If it has no other members, nobody can readmit it: delete {options.DataDirectory} to form a new cluster.
+            If the cluster has no other member to readmit the node, delete {options.DataDirectory} to form a new cluster.
             """);
         return ExitCode.Ok;
     }
@@ -52,7 +53,7 @@ internal static class ResetCommand
             $"""
             {options.Name} is empty and still running. It rejoins its cluster instead of forming a new one, and can vote once readmitted.
             If the cluster has since been recovered or restored, stop the node, add it to the new cluster and start it with --join.
-            If it has no other members, nobody can readmit it: stop it, and delete {options.DataDirectory} to form a new cluster.
+            If the cluster has no other member to readmit the node, stop it and delete {options.DataDirectory} to form a new cluster.
             """);
         return ExitCode.Ok;
     }

@@ -24,8 +24,8 @@ internal static class RunCommand
         OldOptions.AcceptRuntimes(runtime);
         var join = new Option<string?>("--join")
         {
-            Description = "Joins the cluster of the node at this address. Add the new node with `aq member add` first. "
-                + "Every start with an empty data directory needs it, so prefer the setting cluster.join.",
+            Description = "Join the cluster of the node at this client address, after you have added the new node with `aq member add`. "
+                + "Prefer the setting cluster.join, because the node needs an address at every start with an empty data directory.",
             HelpName = "HOST:PORT",
             CustomParser = result =>
             {
@@ -34,12 +34,12 @@ internal static class RunCommand
                 return EndpointAddress.Parse(word);
             },
         };
-        var debug = new Option<bool>("--debug", "-d") { Description = "Log debug messages too." };
+        var debug = new Option<bool>("--debug", "-d") { Description = "Also log debug messages." };
         var follow = new Option<bool>(ChildNode.FollowInput) { Hidden = true };
         var command = new DocumentedCommand(
             "run",
-            "Runs one node. Ctrl-C, SIGTERM or q + Enter lets its requests finish, hands over leadership and stops it. "
-            + "A second signal stops it at once.",
+            "Runs one node from a configuration file. To stop the node gracefully, press Ctrl-C, send SIGTERM, or type q and press Enter: "
+            + "the node finishes its requests and transfers leadership first. A second signal stops it immediately.",
             "aq run -c config/n1.conf",
             "aq run -c config/cluster.conf -n n2 -d",
             "aq run -c n4.conf --join 127.0.0.1:2391",
@@ -62,7 +62,7 @@ internal static class RunCommand
         var settings = sources.Layers.SelectMany(layer => layer).ToLookup(setting => setting.Path.Select(KeyNames.Fold).ToArray()
             is [_, "node" or "cluster", ..] or [_, _, "listen" or "monitoringlisten" or "adminaddress", ..]);
         var options = NodeOptionsReader.Load(sources with { Layers = [[.. settings[false]]] });
-        var ignored = settings[true].Select(setting => $"{setting.Origin} has no effect, because aq cluster sets this key.");
+        var ignored = settings[true].Select(setting => $"{setting.Origin} has no effect, because aq cluster controls this setting.");
         return options with { Warnings = [.. options.Warnings, .. ignored] };
     }
 
@@ -72,7 +72,7 @@ internal static class RunCommand
             options = options with { Runtime = chosen };
         if (join is not null && options.Election.Protocol == ElectionProtocol.Constant)
             throw new CommandFailedException(
-                ExitCode.Usage, "--join needs election.protocol = raft. In the constant election, nodes discover each other.");
+                ExitCode.Usage, "--join needs election.protocol = raft. In the broadcast election, nodes discover each other.");
         if (options.Election.Protocol == ElectionProtocol.Constant)
         {
             foreach (var warning in options.Warnings) ErrorLine.Write(warning);

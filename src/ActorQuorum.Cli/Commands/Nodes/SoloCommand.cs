@@ -18,8 +18,9 @@ internal static class SoloCommand
         var (node, giveUp) = (new OfflineNode(), new GiveUpOptions());
         var command = new DocumentedCommand(
             "solo",
-            "Turns a stopped or running node into a single-node cluster, without the consent of the other members. "
-            + "It keeps its data, and gets a new cluster id, a higher term and a higher revision. The old cluster continues without it.",
+            "Detaches a node from its cluster, and makes it a single-node cluster. The node can be stopped or running, and does not need "
+            + "the consent of the other members. It keeps its data, and gets a new cluster ID, a higher term and a higher revision. The "
+            + "old cluster continues without it.",
             "aq solo -c config/n1.conf",
             "aq solo -c config/cluster.conf -n n2 --yes");
         node.AddTo(command);
@@ -29,12 +30,12 @@ internal static class SoloCommand
             var options = node.LoadOptions(parsed);
             string Warning(long lastIndex) =>
                 $"{options.Name} will leave its cluster permanently. "
-                + $"It continues alone with its entries up to {lastIndex}, and the others continue without it.";
+                + $"It continues alone with its log entries up to {lastIndex}, and the other members continue without it.";
             return OfflineNode.RunAsync(
                 () => MakeSolo(node, giveUp, parsed, options, state => Warning(state.LastIndex)),
                 inUse => giveUp.IsUsed(parsed)
                     ? throw new CommandFailedException(
-                        ExitCode.Usage, $"{options.Name} is running. Run `aq solo` without giving up keys, and then `aq give-up`.")
+                        ExitCode.Usage, $"{options.Name} is running. Run `aq solo` without discarding keys, and then `aq give-up`.")
                     : MakeSoloAsync(node, parsed, new(options, inUse), Warning));
         });
         return command;
@@ -45,8 +46,8 @@ internal static class SoloCommand
         var (node, giveUp) = (new OfflineNode(), new GiveUpOptions());
         var command = new DocumentedCommand(
             "recover",
-            "Rebuilds a cluster from one surviving node after the PERMANENT loss of a majority. The node must be stopped. "
-            + "Writes that reached only the lost nodes cannot be recovered.",
+            "Rebuilds a cluster from one node after the PERMANENT loss of a majority. The surviving node must be stopped. Writes that "
+            + "reached only the lost nodes cannot be recovered.",
             "aq recover -c config/n1.conf",
             "aq recover -c config/cluster.conf -n n2 --yes");
         node.AddTo(command);
@@ -82,7 +83,7 @@ internal static class SoloCommand
         if (state.Salvage is { } salvage)
             Console.WriteLine($"The new index has {salvage.KeptKeys} keys, and no history before revision {state.Snapshot.Revision}.");
         if (lost.Count > 0)
-            Console.WriteLine("At its start, the node deletes the keys with a damaged current value, and compacts the history.");
+            Console.WriteLine("When it starts, the node deletes the keys whose current value is corrupt, and compacts the history.");
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"{options.Name} now forms cluster {identity.ClusterId:x16} alone. "
@@ -103,7 +104,7 @@ internal static class SoloCommand
             if (!isOwn && !(cluster.IsRebuilt && others.Any(member => cluster.HasMember(member.Id)))) continue;
             var reason = isOwn
                 ? $"its cluster still has a quorum at {cluster.Address}. Start the node, or stop the other members first."
-                : $"the member at {cluster.Address} was already restored or recovered. Reset this node, and add it there.";
+                : $"the member at {cluster.Address} was already restored or recovered. Reset this node, and add it to that cluster.";
             throw new CommandFailedException(
                 ExitCode.Failed, $"{options.Name} was not recovered, because {reason} To create a second cluster, use `aq solo`.");
         }

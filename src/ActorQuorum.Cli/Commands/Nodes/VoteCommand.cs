@@ -54,7 +54,7 @@ internal static class VoteCommand
         DefaultValueFactory = _ => Defaults.ClusterName,
     };
 
-    private static readonly Option<bool> Debug = new("--debug", "-d") { Description = "Log debug messages too." };
+    private static readonly Option<bool> Debug = new("--debug", "-d") { Description = "Also log debug messages." };
 
     private static readonly Option<string?> MasterScript = new("--master-script", "-m")
     {
@@ -76,7 +76,7 @@ internal static class VoteCommand
 
     private static readonly Option<string> Minority = new("--on-minority")
     {
-        Description = "The action to take without a majority: exit with code 4, or wait and rejoin when a majority is back.",
+        Description = "What to do without a majority: exit with code 4, or wait and rejoin when a majority is available again.",
         HelpName = "exit|wait", DefaultValueFactory = _ => "exit",
     };
 
@@ -85,7 +85,7 @@ internal static class VoteCommand
 
     private static readonly DurationOption Lost = new(
         "--lost",
-        "How long a node can be silent before it is considered lost. A master's longer value also binds its followers",
+        "How long a node can be silent before it is considered lost. If the master has a longer value, its followers use that value",
         Defaults.Election.Lost,
         min: Defaults.Election.Lost,
         max: TimeSpan.FromMinutes(2));
@@ -103,7 +103,7 @@ internal static class VoteCommand
 
     private static readonly Option<string?> Authority = new("--cacert")
     {
-        Description = "The certificate authority that signs the nodes' certificates. Only nodes with a certificate from it can join.",
+        Description = "The certificate of the CA that signs the nodes' certificates. Only nodes with a certificate from this CA can join.",
         HelpName = "FILE",
     };
 
@@ -124,8 +124,9 @@ internal static class VoteCommand
         Minority.AcceptOnlyFromAmong("exit", "wait");
         var command = new DocumentedCommand(
             "vote",
-            "Finds the nodes in this network that run the same command, and elects one of them as master. "
-            + "q leaves gracefully. Ctrl-C or SIGTERM stops immediately, and the other nodes consider this node lost.",
+            "Elects one master among the machines of a network (broadcast election). The nodes find each other by UDP broadcast, and need "
+            + "no configuration. Press q to leave gracefully. Ctrl-C or SIGTERM stops the node immediately, and the other nodes then "
+            + "consider it lost.",
             "aq vote",
             "aq vote 0.0.0.0 8080 255.255.255.255 5595 -n db1 -m ./take-address.sh -s ./drop-address.sh",
             "aq vote 127.0.0.1 8080 127.255.255.255      # several nodes on one machine, for a test",

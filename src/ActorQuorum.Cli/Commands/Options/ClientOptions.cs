@@ -10,7 +10,7 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
 {
     private readonly EndpointOptions _endpoints = new("The nodes' client addresses, in the order to try");
 
-    private readonly DurationOption _timeout = new("--timeout", "How long to keep trying the endpoints", TimeSpan.FromSeconds(10));
+    private readonly DurationOption _timeout = new("--timeout", "How long to keep retrying the endpoints", TimeSpan.FromSeconds(10));
 
     private readonly Option<string?> _user = UserOption();
 
@@ -34,7 +34,7 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
         var option = new Option<string?>("--user")
         {
             Description = $"The user to log in as, if authentication is enabled. "
-                + $"Asks for the password if it is missing [default: ${Login.Variable}].",
+                + $"The command prompts for PASSWORD if you omit it [default: ${Login.Variable}].",
             HelpName = "NAME[:PASSWORD]",
         };
         option.Validators.Add(result =>

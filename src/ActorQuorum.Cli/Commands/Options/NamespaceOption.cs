@@ -7,7 +7,7 @@ internal sealed class NamespaceOption
 {
     private readonly Option<Keyspace?> _option = new("--namespace")
     {
-        Description = $"The namespace of the keys [default: {Keyspace.DefaultName}, etcd's own keys].",
+        Description = $"The namespace of the keys [default: {Keyspace.DefaultName}, in which keys are stored unchanged].",
         HelpName = "NAME",
         CustomParser = Keyspace.Parse,
     };

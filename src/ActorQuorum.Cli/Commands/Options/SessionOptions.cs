@@ -7,7 +7,8 @@ namespace ActorQuorum.Cli.Commands.Options;
 internal sealed class SessionOptions
 {
     private readonly DurationOption _timeToLive = new(
-        "--ttl", "How long other clients must wait if this process dies", TimeSpan.FromSeconds(10), min: TimeSpan.FromSeconds(2));
+        "--ttl", "The TTL of the lease, which is how long other clients must wait if this process dies",
+        TimeSpan.FromSeconds(10), min: TimeSpan.FromSeconds(2));
 
     public void AddTo(Command command) => command.Add(_timeToLive);
 

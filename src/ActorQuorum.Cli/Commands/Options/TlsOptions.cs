@@ -10,13 +10,13 @@ internal sealed class TlsOptions
 {
     private readonly Option<string?> _authority = File(
         "--cacert",
-        $"The certificate authority that signed the nodes' certificates "
+        $"The certificate of the CA that signed the nodes' certificates "
         + $"[default: ${TlsClient.AuthorityVariable}, or the system trust store].");
 
     private readonly Option<string?> _certificate =
-        File("--cert", $"The certificate of the user [default: ${TlsClient.CertificateVariable}].");
+        File("--cert", $"The client certificate [default: ${TlsClient.CertificateVariable}].");
 
-    private readonly Option<string?> _key = File("--key", $"The private key of the certificate [default: ${TlsClient.KeyVariable}].");
+    private readonly Option<string?> _key = File("--key", $"The private key of --cert [default: ${TlsClient.KeyVariable}].");
 
     public void AddTo(Command command)
     {

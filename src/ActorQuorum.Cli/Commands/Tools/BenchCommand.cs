@@ -17,7 +17,7 @@ internal static class BenchCommand
     private const int MaxConnections = 16;
     private static readonly TimeSpan LoginTimeout = TimeSpan.FromSeconds(10);
 
-    private static readonly Argument<string> Kind = new("KIND") { Description = "put, get or mixed." };
+    private static readonly Argument<string> Kind = new("KIND") { Description = "The workload: put, get or mixed." };
     private static readonly Option<int> Clients = Number("--clients", "The number of concurrent requests.", 64);
     private static readonly Option<int?> Connections = new("--connections")
     {
@@ -31,13 +31,13 @@ internal static class BenchCommand
     private static readonly DurationOption Warmup =
         new("--warmup", "How long to warm up before the measurement", TimeSpan.FromSeconds(2), TimeSpan.Zero);
 
-    private static readonly Option<int> ValueBytes = Number("--value-bytes", "The size of each value.", 100);
+    private static readonly Option<int> ValueBytes = Number("--value-bytes", "The size of each value, in bytes.", 100);
     private static readonly Option<int> Keys =
         Number("--keys", "The number of different keys. The get and mixed benchmarks write them first.", 10_000);
     private static readonly Option<int> Reads = Number("--reads", "The percentage of gets in a mixed benchmark.", 50);
     private static readonly Option<bool> Serializable = new("--serializable")
     {
-        Description = "Read from each node's own state, without asking the leader.",
+        Description = "Use serializable reads, which each node serves from its local state without asking the leader.",
     };
     private static readonly OutputOption Output = new(OutputFormat.Table);
     private static readonly EndpointOptions Endpoints = new("The nodes' client addresses. All of them are used");
@@ -48,7 +48,8 @@ internal static class BenchCommand
         Kind.AcceptOnlyFromAmong("put", "get", "mixed");
         var command = new DocumentedCommand(
             "bench",
-            "Measures throughput and latencies of a cluster. Each client sends its next request when the last one is answered.",
+            "Measures the throughput and latency of a cluster. Each client sends its next request when it has received the previous "
+            + "response.",
             "aq bench put --clients 64 --seconds 10",
             "aq bench get --clients 256 --serializable",
             "aq bench mixed --reads 90 --value-bytes 1000 -o json",

@@ -32,16 +32,16 @@ internal static class CertsCommand
         };
         var directory = new Option<string>("--dir")
         {
-            Description = "Where to put the files.", HelpName = "DIR", DefaultValueFactory = _ => DefaultDirectory,
+            Description = "The directory for the files.", HelpName = "DIR", DefaultValueFactory = _ => DefaultDirectory,
         };
         var days = new Option<int>("--days")
         {
-            Description = "How long the certificates are valid.", HelpName = "N", DefaultValueFactory = _ => 365,
+            Description = "How many days the certificates are valid.", HelpName = "N", DefaultValueFactory = _ => 365,
         };
         var command = new DocumentedCommand(
             "certs",
-            "Creates a development certificate authority, and certificates for the nodes and users of a cluster. "
-            + "Existing files are kept: delete a certificate to renew it.",
+            "Creates a development CA and TLS certificates for nodes and users. Existing files are kept, so delete a certificate to renew "
+            + "it.",
             "aq certs -c config/cluster.conf",
             "aq certs n1=10.0.0.1,n1.example.org n2=10.0.0.2 n3=10.0.0.3",
             "aq certs --user alice              # an additional user")
@@ -106,8 +106,8 @@ internal static class CertsCommand
         var wildcards = Array.FindAll(hosts, host => new HostAndPort(host, 0).HasWildcard);
         if (wildcards.Length > 0)
             Console.Error.WriteLine(
-                $"warning: nobody dials {name} at {wildcards[0]}, so its certificate leaves that address out. "
-                + $"If other machines connect to it, pass its host name or IP address: {name}=HOST.");
+                $"warning: the certificate of {name} omits {wildcards[0]}, because clients cannot connect to a wildcard address. "
+                + $"If other machines connect to the node, pass its host name or IP address: {name}=HOST.");
         string[] dialled = [.. hosts.Except(wildcards)];
         folder.AddNode(name, dialled);
         if (folder.FindMissingHosts(name, dialled) is not [_, ..] missing) return;

@@ -8,16 +8,16 @@ internal static class CompletionCommand
 {
     public static Command Build()
     {
-        var shell = new Argument<string>("SHELL") { Description = "The shell." };
+        var shell = new Argument<string>("SHELL") { Description = "The shell to print the script for." };
         shell.AcceptOnlyFromAmong(CompletionScript.Shells);
         var name = OldOptions.CreateCommandName();
         var command = new DocumentedCommand(
             "completion",
-            "Prints a script that adds completion for this command to a shell.",
-            "source <(aq completion bash)                                # bash, e.g. in ~/.bashrc",
-            "source <(aq completion zsh)                                 # zsh, in ~/.zshrc after compinit",
-            "aq completion pwsh | Out-String | Invoke-Expression         # PowerShell, in $PROFILE",
-            "aq completion fish | source                                 # fish, in ~/.config/fish/config.fish")
+            "Prints a script that adds tab completion to a shell.",
+            "source <(aq completion bash)                          # bash, in ~/.bashrc",
+            "source <(aq completion zsh)                           # zsh, in ~/.zshrc after compinit",
+            "aq completion pwsh | Out-String | Invoke-Expression   # PowerShell, in $PROFILE",
+            "aq completion fish | source                           # fish, in ~/.config/fish/config.fish")
         {
             shell, name,
         };

@@ -21,7 +21,7 @@ internal static class SimulateCommand
         var seeds = new Option<string?>("--seeds") { Description = "The range of seeds to run [default: 1..100].", HelpName = "A..B" };
         var nodes = new Option<int>("--nodes")
         {
-            Description = $"The number of nodes: 1 to {RunSettings.MaxNodes}, or 1 to 100 for the constant election.",
+            Description = $"The number of nodes: 1 to {RunSettings.MaxNodes}, or 1 to 100 for the broadcast election.",
             HelpName = "N",
             DefaultValueFactory = _ => RunSettings.Default.Nodes,
         };
@@ -30,22 +30,23 @@ internal static class SimulateCommand
             RunSettings.Default.Duration, TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(24));
         var faults = new Option<string>("--faults")
         {
-            Description = $"A list of faults, separated by commas: {FaultNames.All}; "
-                + $"or all (with membership changes in even seeds, and an upgrade in every third), or none.",
+            Description = $"The faults to inject, separated by commas: {FaultNames.All}. Use none for no faults, or all, which includes "
+                + "membership changes in even seeds and an upgrade in every third seed.",
             HelpName = "NAMES",
             DefaultValueFactory = _ => RunSettings.Default.Faults,
         };
         var protocol = new Option<string>("--protocol")
         {
-            Description = "The election protocol: raft or constant.", HelpName = "NAME", DefaultValueFactory = _ => "raft",
+            Description = "The election protocol: raft, or constant for the broadcast election.",
+            HelpName = "NAME",
+            DefaultValueFactory = _ => "raft",
         };
         protocol.AcceptOnlyFromAmong("raft", "constant");
         var runs = new Option<string>("--runs")
         {
-            Description = "The runs of each seed with Raft: faults, pressure, all (those two), journal, or sick. "
-                + "Under pressure, the seed draws a load for three nodes with small disks. A journal grows to several clusters. "
-                + "With sick, a minority has lasting trouble with its disks. "
-                + "Both ignore --nodes, --duration and --faults.",
+            Description = "The Raft scenario to run for each seed: faults (random faults), pressure (a random load on three nodes with "
+                + "small disks), all (faults and pressure), journal (a journal that grows to several clusters), or sick (lasting disk "
+                + "faults on a minority). Only the faults scenario uses --nodes, --duration and --faults.",
             HelpName = "NAME",
             DefaultValueFactory = _ => "all",
         };
@@ -54,11 +55,11 @@ internal static class SimulateCommand
         {
             Description = "Write all events of the run to a file (only with one seed).", HelpName = "FILE",
         };
-        var view = new Option<bool>("--view") { Description = "Replay a run in the browser. With --seeds: the first run that fails." };
+        var view = new Option<bool>("--view") { Description = "Replay a run in the browser. With --seeds, replay the first failure." };
         var command = new DocumentedCommand(
             "simulate",
-            "Runs whole clusters in virtual time with random faults and loads, and checks all guarantees at every step. "
-            + "Repeat a failed run with its seed.",
+            "Tests whole clusters in a deterministic simulation with fault injection. The simulation runs in virtual time under random "
+            + "loads, and checks all guarantees at every step. To reproduce a failure, pass its seed.",
             "aq simulate --seeds 1..1000",
             "aq simulate --seed 42 --nodes 3 --faults crash,partition --trace run.txt",
             "aq simulate --seed 42 --view",
@@ -74,7 +75,7 @@ internal static class SimulateCommand
             if (chosenRuns is "pressure" or "journal" or "sick" && (parsed.GetValue(view) || parsed.GetValue(protocol) == "constant"))
             {
                 throw new CommandFailedException(
-                    ExitCode.Usage, $"--runs {chosenRuns} works neither with --view nor with --protocol constant.");
+                    ExitCode.Usage, $"--runs {chosenRuns} cannot be combined with --view or --protocol constant.");
             }
 
             if (parsed.GetValue(protocol) == "constant")
@@ -221,19 +222,19 @@ internal static class SimulateCommand
             $"reached: {coverage.Elections} elections, {coverage.StepDowns} step-downs, {coverage.Commits} commits, "
             + $"{coverage.Truncations} truncations, "
             + $"{coverage.Faults} faults, {coverage.CrashesMidWrite} crashes mid-write, {coverage.PartitionsHealed} network faults healed, "
-            + $"{coverage.CleanStops} clean stops, {coverage.Wipes} disks lost, {coverage.DamageRefused} damaged logs refused, "
+            + $"{coverage.CleanStops} clean stops, {coverage.Wipes} disks lost, {coverage.DamageRefused} corrupt logs rejected, "
             + $"{coverage.Resets} resets, {coverage.OldCopies} old copies, {coverage.Restores} restores, {coverage.HungDisks} hung disks, "
-            + $"{coverage.RepeatedWrites} repeated writes, "
+            + $"{coverage.RepeatedWrites} retried writes, "
             + $"{coverage.LateAcknowledgements} late disk acknowledgements, {coverage.UnneededSnapshots} unneeded snapshots, "
             + $"{coverage.StaleLeaseDecisions} lease decisions of an earlier term, "
-            + $"{coverage.Solos} nodes that left their cluster, {coverage.AnsweredAlone} operations answered by them, "
+            + $"{coverage.Solos} nodes that left their cluster, {coverage.AnsweredAlone} operations served by them, "
             + $"{coverage.Snapshots} snapshots, {coverage.Installs} installed, {coverage.SnapshotsCut} interrupted, "
-            + $"{coverage.ChunksDamaged} chunks damaged, {coverage.ChunksMisread} misread, "
-            + $"{coverage.Values.DamagedFiles} value files damaged, {coverage.Values.Healed} values healed, "
+            + $"{coverage.ChunksDamaged} chunks corrupted, {coverage.ChunksMisread} misread, "
+            + $"{coverage.Values.DamagedFiles} value files corrupted, {coverage.Values.Healed} values repaired, "
             + $"{coverage.Values.InterruptedReclaims} power losses while space was reclaimed, "
             + $"{coverage.Changes} membership changes, {coverage.JointChanges} voter changes, {coverage.Joins} joins, "
             + $"{coverage.LeasesGranted} leases, {coverage.KeepAlives} keep-alives, {coverage.LeasesExpired} leases expired, "
-            + $"{coverage.Answered} operations answered, {coverage.Unknown} with an unknown outcome");
+            + $"{coverage.Answered} operations completed, {coverage.Unknown} with an unknown outcome");
         if (range.Count == 1 && batch.LastReport is { } report)
             Console.WriteLine($"trace hash {report.TraceHash:x16} after {report.Steps} steps");
     }

@@ -10,7 +10,8 @@ internal static class AuthCommand
 {
     public static Command Build() => new DocumentedCommand(
         "auth",
-        "Enables or disables authentication. While it is enabled, clients must log in and have permission for the keys they use.",
+        "Enables or disables authentication. While authentication is enabled, clients must log in and need permissions for the keys that "
+        + "they use.",
         "aq user add root",
         "aq user grant-role root root",
         "aq auth enable",

@@ -17,7 +17,7 @@ internal static class RoleCommand
 
     public static Command Build() => new DocumentedCommand(
         "role",
-        "Manages roles. A role has permissions for keys, and users have roles. The role root has all permissions.",
+        "Manages roles and their permissions for keys. Users get permissions through their roles, and the root role has all permissions.",
         "aq role add shop",
         "aq role grant shop readwrite shop/ --prefix",
         "aq role show shop",
@@ -83,11 +83,11 @@ internal static class RoleCommand
     private static DocumentedCommand BuildGrant()
     {
         var (role, keys, space) = (Name(), new SpanSyntax(), new NamespaceOption());
-        var access = new Argument<string>("ACCESS") { Description = $"{Read} (also watch), {Write} (also delete) or {ReadWrite}." };
+        var access = new Argument<string>("ACCESS") { Description = $"{Read} (includes watch), {Write} (includes delete) or {ReadWrite}." };
         access.AcceptOnlyFromAmong(Read, Write, ReadWrite);
         var command = new DocumentedCommand(
             "grant",
-            "Grants a role a permission for a key or a range. Replaces any existing permission for the same range.",
+            "Grants a role a permission for a key or a range. The permission replaces any existing permission for the same range.",
             "aq role grant shop readwrite shop/ --prefix",
             "aq role grant shop read settings",
             "aq role grant shop readwrite \"\" --prefix --namespace shop")

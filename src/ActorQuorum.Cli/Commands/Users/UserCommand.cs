@@ -45,7 +45,7 @@ internal static class UserCommand
         return AuthCommand.WithChangeAction(
             new(
                 "add",
-                "Adds a user. If the password is omitted, prompts for it or reads it from standard input.",
+                "Adds a user. If you omit the password, the command prompts for it or reads it from standard input.",
                 "aq user add alice",
                 "aq user add alice < password.txt",
                 "aq user add alice:secret")
@@ -70,7 +70,7 @@ internal static class UserCommand
         return AuthCommand.WithChangeAction(
             new(
                 "password",
-                "Changes the password of a user. If the password is omitted, prompts for it or reads it from standard input.",
+                "Changes the password of a user. If you omit the password, the command prompts for it or reads it from standard input.",
                 "aq user password alice",
                 "aq user password alice < password.txt")
             {

@@ -53,7 +53,7 @@ public sealed class JournalClusterTests : IAsyncLifetime
         // A repair leaves such a file.
         await RunAsync("snapshot save", Path.Combine(First.Nodes[0].DataDirectory, "replaced.snap"));
         (await RunAsync("journal erase bob --wait --yes --exported", export))
-            .ShouldStartWith("Erased 'bob'. Events: 2. Snapshots: 0.\nThe bytes have left");
+            .ShouldStartWith("Erased 'bob'. Events: 2. Snapshots: 0.\nThe erased data has been removed");
         File.Delete(export);
         FindFilesWith("top secret").ShouldBeEmpty();
         FindFilesWith("\u0003bob").ShouldBeEmpty();

@@ -86,7 +86,7 @@ public sealed class MirrorTests
         {
             await following.WaitForOutputAsync("At revision 2 of the source, 0 behind");
             await RunAsync(to, "put freed other");
-            await following.WaitForOutputAsync("Something else has changed the target");
+            await following.WaitForOutputAsync("Another client has changed the target");
             await RunAsync(from, $"put leased 1 --lease={lease}", "put freed 2");
             await following.WaitForOutputAsync("At revision 4 of the source, 0 behind");
         }
@@ -95,7 +95,7 @@ public sealed class MirrorTests
         Directory.Delete(etcd.DataDirectory, recursive: true);
         await etcd.StartAsync();
         await RunAsync(from, "put a 1", "put a 2", "put a 3", "put a 4");
-        (await CliProcess.RunAsync(mirror)).Errors.ShouldContain("another history at revision 4");
+        (await CliProcess.RunAsync(mirror)).Errors.ShouldContain("a different history at revision 4");
         await RunAsync(from, "put a 5", "compact 6");
         (await CliProcess.RunAsync(mirror)).Errors.ShouldContain("was restored or replaced");
         await etcd.StopAsync();
@@ -124,7 +124,7 @@ public sealed class MirrorTests
         await etcd.StartAsync();
         await RunAsync(from, $"put {key} 1", $"put {key} other");
 
-        (await CliProcess.RunAsync(mirror)).Errors.ShouldContain("another history at revision 3");
+        (await CliProcess.RunAsync(mirror)).Errors.ShouldContain("a different history at revision 3");
     }
 
     [SkippableFact]

@@ -39,7 +39,7 @@ public sealed class CertsTests : IDisposable
         var config = _folder.Write(
             "cluster.conf", "actorquorum.cluster { id = a, members.n1 { peer = \"n1.example:7101\", client = \"0.0.0.0:2391\" } }");
 
-        (await CertsAsync("-c", config, "n1=[fd00::1]")).Errors.ShouldContain("nobody dials n1 at 0.0.0.0");
+        (await CertsAsync("-c", config, "n1=[fd00::1]")).Errors.ShouldContain("the certificate of n1 omits 0.0.0.0");
 
         using var certificate = X509CertificateLoader.LoadCertificateFromFile(Path.Combine(Certs, "n1.crt"));
         certificate.MatchesHostname("n1.example").ShouldBeTrue();

@@ -67,7 +67,7 @@ public sealed class DebugTests(ThreeNodes three)
         string[] fields = ["role", "term", "vote", "log first", "log last", "log durable", "log commit", "log applied", "mailbox election"];
         foreach (var field in fields)
             table.ShouldContain(line => line.StartsWith($"│ {field} ", StringComparison.Ordinal), field);
-        table.ShouldContain($"{(await _cluster.LeaderAsync()).Name} has this information about its followers:");
+        table.ShouldContain($"{(await _cluster.LeaderAsync()).Name} reports this about its followers:");
     }
 
     [Fact]

@@ -15,7 +15,7 @@ public sealed class DoctorTests
         await cluster.StartAsync();
         await asked.PutAsync("large", new string('x', 1_000_000));
         await Eventually.HoldsAsync("n1 hears of n2's store", async () => await asked.StatusAsync() is { Problems.Count: > 0 });
-        const string Warning = "The store of n2 takes 95% of its disk quota. Delete keys, or raise storage.disk-quota on all members.";
+        const string Warning = "The store of n2 uses 95% of its disk quota. Delete keys, or raise storage.disk-quota on all members.";
         (await RunAsync("status", asked.ClientAddress)).Output.ShouldEndWith($"warning (store-near-disk-quota): {Warning}");
         (await RunAsync("health", asked.ClientAddress)).Output.ShouldEndWith(Warning);
         await stopped.WaitForStartupAsync();
@@ -24,9 +24,9 @@ public sealed class DoctorTests
         var doctor = await RunAsync("doctor", asked.ClientAddress);
 
         doctor.ExitCode.ShouldBe(1, doctor.ToString());
-        doctor.Output.ShouldStartWith("failed   members         2 of 3 answer");
-        doctor.Output.ShouldContain($"members: n3 does not answer at {stopped.ClientAddress}");
-        doctor.Output.ShouldContain("disk room: The store of n2 takes 95% of its disk quota.");
+        doctor.Output.ShouldStartWith("failed   members         2 of 3 respond");
+        doctor.Output.ShouldContain($"members: n3 does not respond at {stopped.ClientAddress}");
+        doctor.Output.ShouldContain("disk room: The store of n2 uses 95% of its disk quota.");
         doctor.Output.ShouldContain("ok       clocks          n1 ");
     }
 

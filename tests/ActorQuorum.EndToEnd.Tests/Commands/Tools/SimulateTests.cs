@@ -80,8 +80,8 @@ public sealed class SimulateTests
     [InlineData("--trace needs a single --seed", "--trace", "x.txt")]
     [InlineData("--trace or --view, not both", "--trace", "x.txt", "--view")]
     [InlineData("--view shows Raft only", "--view", "--protocol", "constant")]
-    [InlineData("--runs pressure works neither", "--runs", "pressure", "--view")]
-    [InlineData("--runs pressure works neither", "--runs", "pressure", "--protocol", "constant")]
+    [InlineData("--runs pressure cannot be combined", "--runs", "pressure", "--view")]
+    [InlineData("--runs pressure cannot be combined", "--runs", "pressure", "--protocol", "constant")]
     public async Task An_invalid_command_line_exits_with_code_2_and_prints_the_reason(string expectedError, params string[] arguments)
     {
         var result = await CliProcess.RunAsync(["simulate", .. arguments]);
