@@ -20,7 +20,8 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
     public async Task StartAsync(Action<HostApplicationBuilder> register)
     {
         var process = program.Process;
-        if (process.RequestStop is not null) throw new InvalidOperationException("a program has one host: start another program");
+        if (process.RequestStop is not null)
+            throw new InvalidOperationException("this program already has a host: start another program for each further host");
         process.IsService = true;
         var builder = Host.CreateApplicationBuilder(["--hostBuilder:reloadConfigOnChange=false"]);
         TestQuorum.Announce("simulated:2379");
@@ -51,7 +52,7 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
         if (services.Any(service => service.ServiceType.FullName == "Microsoft.AspNetCore.Hosting.Server.IServer"))
             throw new NotSupportedException("Kestrel and other web servers cannot be simulated. Register the services without the server.");
         if (services.Any(service => service.ServiceType.IsAssignableTo(typeof(IQuorumNode))))
-            throw new NotSupportedException("AddActorQuorum starts a real node. Use AddQuorumClient, which reaches the simulated ones.");
+            throw new NotSupportedException("AddActorQuorum starts a real node. Use AddQuorumClient to connect to the simulated nodes.");
     }
 
     /// <summary>The real timer for a handler's lifetime would keep the run in memory, and so hide its lost exceptions.</summary>

@@ -8,6 +8,10 @@ namespace ActorQuorum.TestKit.Hosting;
 public static class SimulatedHostExtensions
 {
     /// <summary>Starts a program that builds and runs a host. It counts as completed once the host has started.</summary>
+    /// <remarks>
+    /// The client that <c>AddQuorumClient</c> registers connects to the simulated nodes and has a request timeout of one minute, whatever
+    /// its connection string says. A replica that registers for service discovery has the address <c>http://NAME</c>.
+    /// </remarks>
     /// <param name="cluster">The cluster.</param>
     /// <param name="name">The program's name.</param>
     /// <param name="register">Adds the application's settings and services. It runs again after each restart.</param>

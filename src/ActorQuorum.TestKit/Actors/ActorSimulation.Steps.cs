@@ -21,7 +21,7 @@ public sealed partial class ActorSimulation
     internal bool Accepts(IRunnable? work)
     {
         if (Environment.CurrentManagedThreadId == _thread) return true;
-        Fail($"{AkkaInternals.FindPath(work)?.ToString() ?? "the simulation"} was reached from another thread. "
+        Fail($"{AkkaInternals.FindPath(work)?.ToString() ?? "the simulation"} was called from another thread. "
             + "Task.Run, Task.Delay, timeouts of Ask, real I/O, and PipeTo with an unfinished task do not use virtual time");
         return false;
     }

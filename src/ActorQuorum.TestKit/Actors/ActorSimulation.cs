@@ -147,10 +147,10 @@ public sealed partial class ActorSimulation
         ArgumentNullException.ThrowIfNull(question);
         var receiver = new AnswerRef();
         actor.Tell(question, receiver);
-        RunUntil(() => receiver.Answer is not null, within, $"{actor.Path} answers {question.GetType().Name}");
+        RunUntil(() => receiver.Answer is not null, within, $"{actor.Path} replies to {question.GetType().Name}");
         return receiver.Answer is T answer
             ? answer
-            : throw CreateFailure($"{actor.Path} answered {receiver.Answer}, which is not a {typeof(T).Name}");
+            : throw CreateFailure($"{actor.Path} replied with {receiver.Answer}, which is not a {typeof(T).Name}");
     }
 
     /// <summary>Cuts the network between these systems and all others. Systems on the same side can still reach each other.</summary>

@@ -45,7 +45,7 @@ public sealed class ProgramContext
     /// <exception cref="InvalidOperationException">The program has built no host.</exception>
     public IServiceProvider Services
     {
-        get => field ?? throw new InvalidOperationException($"{Name} has no host yet: use StartHost, and run until it IsCompleted");
+        get => field ?? throw new InvalidOperationException($"{Name} has no host yet: use StartHost, and run until IsCompleted is true");
         internal set;
     }
 

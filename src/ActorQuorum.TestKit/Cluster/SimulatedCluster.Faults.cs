@@ -16,7 +16,7 @@ public sealed partial class SimulatedCluster
         FailDisconnectedRequests();
     }
 
-    /// <summary>Asks a node to hand over its leadership, if it is the leader.</summary>
+    /// <summary>Asks a node to transfer its leadership, if it is the leader.</summary>
     /// <param name="node">The node.</param>
     public void HandOver(SimulatedNode node)
     {

@@ -83,13 +83,13 @@ public sealed partial class SimulatedCluster
     public void RunUntilEnded(SimulatedRequest change, double withinSeconds = 10)
     {
         ArgumentNullException.ThrowIfNull(change);
-        RunUntil(() => change.IsEnded, "an answer", withinSeconds);
+        RunUntil(() => change.IsEnded, "the request has a response", withinSeconds);
     }
 
     /// <summary>Runs until no membership change is in progress or pending.</summary>
     /// <param name="withinSeconds">The timeout in virtual seconds.</param>
     /// <exception cref="TimeoutException">A change was still in progress after this time.</exception>
-    public void RunUntilSettled(double withinSeconds = 10) => RunUntil(() => IsSettled, "the members are settled", withinSeconds);
+    public void RunUntilSettled(double withinSeconds = 10) => RunUntil(() => IsSettled, "the membership is stable", withinSeconds);
 
     /// <summary>Whether the leader's configuration is committed, is not joint, and has no pending promotion.</summary>
     internal bool IsSettled =>

@@ -7,7 +7,7 @@ public sealed partial class SimulatedCluster
 {
     /// <summary>Splits the network, so that nodes and programs on different sides cannot reach each other.</summary>
     /// <remarks>It replaces the previous partition. Links that <c>Isolate</c> or <see cref="CutOneWay"/> has cut stay cut.</remarks>
-    /// <param name="sides">The names on each side. A node that is not listed is isolated, but such a program reaches all nodes.</param>
+    /// <param name="sides">The names on each side. An unlisted node is isolated, whereas an unlisted program reaches all nodes.</param>
     /// <exception cref="ArgumentException">No node or program has one of the names.</exception>
     public void Partition(params string[][] sides)
     {

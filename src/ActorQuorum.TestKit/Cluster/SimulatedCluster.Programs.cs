@@ -11,7 +11,7 @@ public sealed partial class SimulatedCluster
     private SimulatedProgram? _testProgram;
     private UserHost? _userHost;
 
-    /// <summary>The first 20 slips of programs that can hide a bug, such as a real timer. A <c>FaultSearch</c> fails on them.</summary>
+    /// <summary>The first 20 warnings about code that can hide a bug, such as a real timer. They fail a <c>FaultSearch</c>.</summary>
     public IReadOnlyList<string> Warnings => _userHost?.Warnings ?? [];
 
     internal SimulatedServers Servers => field ??= new(this);

@@ -107,7 +107,7 @@ public sealed partial class SimulatedCluster
     /// <summary>The number of entries ever committed.</summary>
     public int Committed => _invariants.Committed.Entries.Count;
 
-    /// <summary>The running leader with the highest term, or null.</summary>
+    /// <summary>The running leader with the highest term, or null. It can be a node that has not yet noticed its isolation.</summary>
     public SimulatedNode? Leader => _nodes.Where(node => node.IsRunning && node.Role == Role.Leader).MaxBy(node => node.Term);
 
     internal ClusterLog Log { get; }
@@ -141,7 +141,8 @@ public sealed partial class SimulatedCluster
     public void RunUntil(Func<bool> condition, string what, double withinSeconds = 10)
     {
         var isReached = TryRunUntil(condition, TimeSpan.FromSeconds(withinSeconds));
-        if (!isReached) throw new TimeoutException($"not within {withinSeconds} virtual seconds: {what} (seed {Seed})\n{Describe()}");
+        if (!isReached)
+            throw new TimeoutException($"did not happen within {withinSeconds} virtual seconds: {what} (seed {Seed})\n{Describe()}");
     }
 
     /// <summary>Runs until a leader has applied an entry of its own term, and can reach a majority.</summary>

@@ -57,7 +57,7 @@ internal sealed class Simulation(ulong seed)
     public bool RunUntil(Func<bool> isReached, TimeSpan within)
     {
         if (SimulatedProcess.Running is not null)
-            throw new InvalidOperationException("only the test can advance the time: in a program, await Task.Delay(delay, program.Time)");
+            throw new InvalidOperationException("only the test can advance time: in a program, await Task.Delay(delay, program.Time)");
         ThreadId = Environment.CurrentManagedThreadId;
         var deadline = Now + within;
         while (!isReached())

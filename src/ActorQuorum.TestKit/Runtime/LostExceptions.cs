@@ -50,9 +50,9 @@ internal sealed class LostExceptions
         || tolerates?.Invoke(error) == true || (error.InnerException is { } cause && IsAllowed(cause, tolerates));
 
     public static string Describe(Thrown lost) => FormattableString.Invariant(
-        $"{lost.Program} threw an exception after {lost.At.TotalSeconds:0.###} s {UserSite.Of(lost.Error)}, and nobody has awaited ")
+        $"{lost.Program} threw an exception after {lost.At.TotalSeconds:0.###} s {UserSite.Of(lost.Error)}, and nothing awaited ")
         + $"its task: {lost.Error.GetType().Name}: {lost.Error.Message}"
-        + (EndsInStream(lost.Error) ? "\nIf the stream recovers from it, set SearchOptions.Tolerates." : "");
+        + (EndsInStream(lost.Error) ? "\nIf the stream recovers from it, allow it with SearchOptions.Tolerates." : "");
 
     private static bool EndsInStream(Exception error) =>
         new StackTrace(error).GetFrames() is [.., var last] && last.GetMethod()?.Module.Assembly.GetName().Name == "Akka.Streams";

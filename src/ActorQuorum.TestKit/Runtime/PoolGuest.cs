@@ -78,7 +78,7 @@ internal sealed class PoolGuest
         _turn.SetResult(enter);
         return _ended.Task.Wait(Debugger.IsAttached ? Timeout.InfiniteTimeSpan : s_maxWait)
             ? _ended.Task.Result
-            : new TimeoutException($"its work for the thread pool has not ended within 5 real minutes, on .NET {Environment.Version}");
+            : new TimeoutException($"its thread pool work has not finished within 5 real minutes, on .NET {Environment.Version}");
     }
 
     /// <summary>Forgets work that did not go to the shared queue.</summary>

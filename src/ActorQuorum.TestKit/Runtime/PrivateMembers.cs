@@ -22,6 +22,6 @@ internal static class PrivateMembers
     {
         var name = neighbour.Assembly.GetName();
         var library = neighbour.Assembly == typeof(object).Assembly ? $".NET {Environment.Version}" : $"{name.Name} {name.Version}";
-        return new($"ActorQuorum.TestKit cannot run on {library}, which lacks {what}. Your code is not the cause. Upgrade the kit.");
+        return new($"ActorQuorum.TestKit cannot run on {library}, which lacks {what}. Your code is not the cause. Upgrade the TestKit.");
     }
 }

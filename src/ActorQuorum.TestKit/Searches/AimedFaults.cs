@@ -49,14 +49,15 @@ internal sealed class AimedFaults
         return kind switch
         {
             SearchFaults.NodeCrashes => node is { IsRunning: true, IsDurable: true }
-                && Begin(node, "loses its power", duration, () => _actions.TakeDown(node, CrashMode.LoseUnsynced, duration)),
+                && Begin(node, "loses power", duration, () => _actions.TakeDown(node, CrashMode.LoseUnsynced, duration)),
             SearchFaults.Pauses when variant == 0 =>
                 node.IsRunning && Begin(node, "is paused", duration, () => _cluster.Pause(node, duration)),
             SearchFaults.Partitions when variant < 3 => CutOff(node, variant == 0 ? null : program, duration),
             _ when program is null => false,
             SearchFaults.Pauses => Begin(program, "is paused", duration, () => _cluster.Pause(program, duration)),
             SearchFaults.Partitions => Begin(program, "is cut off", duration, () => program.Link.CutUntil = _cluster.Now + duration),
-            SearchFaults.LostAnswers => Begin(program, "gets no answers", duration, () => program.Link.DeafUntil = _cluster.Now + duration),
+            SearchFaults.LostAnswers =>
+                Begin(program, "receives no responses", duration, () => program.Link.DeafUntil = _cluster.Now + duration),
             _ => TakeDown(program, isGraceful: variant == 0, duration / (isHarsh ? 16 : 4)),
         };
     }
@@ -80,7 +81,7 @@ internal sealed class AimedFaults
         // A job that has ended would not run again in production.
         if (program.Current is { IsCompleted: true, IsService: false }) return false;
         isGraceful &= program.Current.RequestStop is not null;
-        return Begin(program, isGraceful ? "is stopped" : "is killed, and down", duration, () =>
+        return Begin(program, isGraceful ? "is stopped" : "is killed and stays down", duration, () =>
         {
             if (isGraceful) _cluster.Stop(program);
             else _cluster.Crash(program);

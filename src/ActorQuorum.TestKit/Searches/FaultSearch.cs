@@ -7,7 +7,7 @@ using ActorQuorum.TestKit.Timelines;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>Searches for faults under which your programs fail a check (docs/dotnet/testing.md).</summary>
+/// <summary>Tests your programs with randomized fault injection, and shrinks a failure (docs/testing/fault-search.md).</summary>
 public static class FaultSearch
 {
     private const string SeedsVariable = "ACTORQUORUM_SEEDS";
@@ -21,11 +21,17 @@ public static class FaultSearch
         + "new Random(), and objects that outlive a run. Use program.Random, and program.Time or the host's TimeProvider.";
 
     /// <summary>Runs a test with many seeds, each in a new cluster that has a leader, until one fails.</summary>
-    /// <remarks>The environment variable <c>ACTORQUORUM_SEEDS</c> replaces the seeds, with <c>1..300</c> or with <c>17</c>.</remarks>
-    /// <param name="test">Creates its objects, starts programs, calls <see cref="SeededFaults.Run"/>, and checks. It is not async.</param>
+    /// <remarks>
+    /// The environment variable <c>ACTORQUORUM_SEEDS</c> overrides the seeds with a range such as <c>1..300</c>, or a single seed such as
+    /// <c>17</c>. The first seed runs twice, and the search fails if the two runs differ, because a failure could then not be replayed.
+    /// </remarks>
+    /// <param name="test">
+    /// Starts programs, calls <see cref="SeededFaults.Run"/>, and checks the result. It must not be async, and must create its own objects,
+    /// because it runs once for each seed and again while a failure is shrunk.
+    /// </param>
     /// <param name="options">The settings, or null for the defaults.</param>
-    /// <param name="name">The name of the page that shows a failure.</param>
-    /// <exception cref="SimulationFailedException">A seed has failed. The message has the faults that the failure needs.</exception>
+    /// <param name="name">The name of the HTML timeline that is written for a failure; by default, the calling test.</param>
+    /// <exception cref="SimulationFailedException">A seed failed. The message shows the faults that reproduce the failure.</exception>
     public static void Run(Action<SimulatedCluster, SeededFaults> test, SearchOptions? options = null, [CallerMemberName] string name = "")
     {
         SeededTest.RequireSynchronous(test);
@@ -112,7 +118,7 @@ public static class FaultSearch
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            return $"not written, so set SearchOptions.ReportDirectory. {error.Message}";
+            return $"could not be written. Set SearchOptions.ReportDirectory to a writable directory. {error.Message}";
         }
     }
 }

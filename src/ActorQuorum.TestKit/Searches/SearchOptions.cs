@@ -2,26 +2,29 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>The faults that a <see cref="FaultSearch"/> can draw.</summary>
+/// <summary>The kinds of fault that a <see cref="FaultSearch"/> can inject.</summary>
 [Flags]
 public enum SearchFaults
 {
     /// <summary>Only the order of messages and tasks varies.</summary>
     None = 0,
 
-    /// <summary>A node, a program, or both together are cut off.</summary>
+    /// <summary>A node, a program, or a node together with a program is disconnected.</summary>
     Partitions = 1,
 
-    /// <summary>A node or a program stands still, sometimes for longer than its locks live.</summary>
+    /// <summary>A node or a program is suspended, sometimes for longer than the TTL of its locks.</summary>
     Pauses = 2,
 
-    /// <summary>A node loses its power, and starts again.</summary>
+    /// <summary>A node loses power and restarts.</summary>
     NodeCrashes = 4,
 
-    /// <summary>A program is killed, or its host is stopped. Its main function then runs again.</summary>
+    /// <summary>
+    /// A program is killed or its host is stopped, and its main function then runs again. With this flag, a program that exits with the
+    /// <see cref="QuorumException"/> of an outage is also restarted instead of failing the search.
+    /// </summary>
     ProgramCrashes = 8,
 
-    /// <summary>A program's requests take effect, but their answers do not arrive.</summary>
+    /// <summary>A program's requests take effect, but their responses are lost.</summary>
     LostAnswers = 16,
 
     /// <summary>All of these.</summary>
@@ -43,22 +46,26 @@ public sealed record SearchOptions
     /// <summary>The kinds of fault. The default is all.</summary>
     public SearchFaults Faults { get; init; } = SearchFaults.All;
 
-    /// <summary>For how long faults begin. The default is 30 seconds.</summary>
+    /// <summary>The period in which faults can begin. The default is 30 seconds.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The longest fault. Keep it at twice the lifetime of locks and requests. The default is 25 seconds.</summary>
+    /// <summary>The longest fault. Keep it at least twice as long as lock TTLs and request timeouts. The default is 25 seconds.</summary>
     public TimeSpan MaxFault { get; init; } = TimeSpan.FromSeconds(25);
 
     /// <summary>How long programs may need for their work after the faults. The default is five minutes.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>How long everything runs without faults before the check, so that old leases end. The default is 15 seconds.</summary>
+    /// <summary>How long everything runs without faults before the check, so that old leases expire. The default is 15 seconds.</summary>
     public TimeSpan SettleTime { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Selects the exceptions that your actors, leader services and projections may throw, beside those of the quorum.</summary>
+    /// <summary>Selects further exceptions that your actors, streams, leader services and projections may throw.</summary>
+    /// <remarks>
+    /// A cancellation is always allowed, and so is a <see cref="QuorumException"/> other than <see cref="QuorumError.TooLarge"/> and
+    /// <see cref="QuorumError.UnknownProcessor"/>, because faults cause them in correct code too.
+    /// </remarks>
     public Func<Exception, bool>? Tolerates { get; init; }
 
-    /// <summary>The folder for the page of a failure. The default is <c>timelines</c>, beside the test's assembly.</summary>
+    /// <summary>The directory for the HTML timeline of a failure. The default is <c>timelines</c>, next to the test assembly.</summary>
     public string ReportDirectory { get; init; } = Path.Combine(AppContext.BaseDirectory, "timelines");
 
     internal string? FindProblem()
@@ -66,6 +73,8 @@ public sealed record SearchOptions
         if (Seeds < 1) return $"Seeds is {Seeds}: use at least 1";
         if (FirstSeed > long.MaxValue) return $"FirstSeed is {FirstSeed}: use at most {long.MaxValue}";
         TimeSpan[] times = [Duration, MaxFault, Timeout, SettleTime];
-        return times.All(time => time.TotalDays is >= 0 and <= 1) ? null : "Duration, MaxFault, Timeout and SettleTime need 0 to 24 hours";
+        return times.All(time => time.TotalDays is >= 0 and <= 1)
+            ? null
+            : "Duration, MaxFault, Timeout and SettleTime must be between 0 and 24 hours";
     }
 }

@@ -50,7 +50,7 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
             var one = Describe(first.ElementAtOrDefault(index));
             var other = Describe(second.ElementAtOrDefault(index));
             if (one != other) return $"first:{one}\nthen: {other}";
-            if (first[index].Data != second[index].Data) return $"this call has other data, or another idempotency key:\n{one}";
+            if (first[index].Data != second[index].Data) return $"the data or the idempotency key of this call differs:\n{one}";
         }
 
         return Failure?.Kind != again.Failure?.Kind ? $"only one run has this failure: {(again.Failure ?? Failure)!.Description}"
@@ -76,7 +76,7 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
         {
             cluster.RunUntilConverged(options.Timeout.TotalSeconds + s_maxCatchUp.TotalSeconds);
             test(cluster, faults);
-            failure = faults.HasRun ? CompareMembers(cluster) : new("no fault was tried: call faults.Run() before the check", null);
+            failure = faults.HasRun ? CompareMembers(cluster) : new("no fault was injected: call faults.Run() before the check", null);
         }
         catch (SimulationFailedException known)
         {

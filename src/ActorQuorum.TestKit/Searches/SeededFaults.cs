@@ -60,9 +60,9 @@ public sealed class SeededFaults
     /// <summary>Half of the seeds take each program, each kind of fault and each of the first calls in turn.</summary>
     private bool IsAimed => _cluster.Seed % 2 == 1;
 
-    /// <summary>Runs the programs under faults. It then heals everything, waits for the programs, and lets them settle.</summary>
+    /// <summary>Runs the programs under faults, then ends all faults, waits for the programs, and lets the cluster settle.</summary>
     /// <param name="until">The condition to wait for after the faults. By default, each main function must have returned.</param>
-    /// <exception cref="TimeoutException">The programs did not get there in time.</exception>
+    /// <exception cref="TimeoutException">The condition was not met within <see cref="SearchOptions.Timeout"/>.</exception>
     public void Run(Func<bool>? until = null)
     {
         if (_cluster.Programs.Count == 0) throw new InvalidOperationException("there is nothing to test: start the programs first");
@@ -80,7 +80,9 @@ public sealed class SeededFaults
         _cluster.Simulation.Timeline.Note(_cluster.Now, StoryKind.Note, "test", "the faults are over");
         _cluster.RunUntil(
             until ?? (() => _faults.AreOver && _cluster.Programs.All(program => program.IsCompleted || !program.IsRunning)),
-            until is null ? "each main function returns. If one is endless, pass a condition to faults.Run" : "the condition of faults.Run",
+            until is null
+                ? "each main function returns. If a program runs forever, pass a condition to faults.Run"
+                : "the condition of faults.Run",
             _options.Timeout.TotalSeconds);
         _cluster.RunFor(_options.SettleTime);
         if (wasIdle && _hasCalls && Begun.Count == 0 && _kinds.Length > 0)

@@ -5,7 +5,7 @@ using ActorQuorum.Remoting.Sockets;
 
 namespace ActorQuorum.TestKit.Voting;
 
-/// <summary>A node's known peers in the constant election, and its connections to them over the <see cref="VotingNetwork"/>.</summary>
+/// <summary>A node's known peers in the broadcast election, and its connections to them over the <see cref="VotingNetwork"/>.</summary>
 internal sealed class SimulatedVotingPeers(MemberId self, VotingNetwork network) : IPeers
 {
     private readonly SortedSet<MemberId> _known = [];
@@ -13,7 +13,7 @@ internal sealed class SimulatedVotingPeers(MemberId self, VotingNetwork network)
     public bool Contains(MemberId member) => _known.Contains(member);
 
     public bool Send(RaftMessage message) =>
-        throw new InvalidOperationException($"a node of the constant election sends a {message.GetType().Name}");
+        throw new InvalidOperationException($"a node of the broadcast election sends a {message.GetType().Name}");
 
     public bool Send(MemberId to, PeerMessage message) => _known.Contains(to) && network.Send(self, to, message);
 

@@ -80,7 +80,7 @@ internal sealed class VotingCluster
     {
         var before = Now;
         if (!Simulation.RunUntil(condition, TimeSpan.FromSeconds(withinSeconds)))
-            throw new TimeoutException($"not within {withinSeconds} virtual seconds: {description}\n{Describe()}");
+            throw new TimeoutException($"did not happen within {withinSeconds} virtual seconds: {description}\n{Describe()}");
         return Now - before;
     }
 

@@ -23,8 +23,8 @@ public sealed class EscapeTests
         ["another thread"] = async _ =>
             await Task.Factory.StartNew(() => { }, default, TaskCreationOptions.LongRunning, TaskScheduler.Default),
         ["blocks its thread"] = async program => program.Store.GetAsync("key").Wait(),
-        ["nobody has awaited"] = async program => _ = Task.Run(async () => (await program.Store.GetAsync("key")).ShouldNotBeNull()),
-        ["at most logged"] = async program => program.CreateActorSystem().ActorOf(Props.Create<Failing>()).Tell(1),
+        ["nothing awaited"] = async program => _ = Task.Run(async () => (await program.Store.GetAsync("key")).ShouldNotBeNull()),
+        ["only a supervisor or the log saw it"] = async program => program.CreateActorSystem().ActorOf(Props.Create<Failing>()).Tell(1),
         ["DivideByZero"] = async program =>
             Source.Single(0).Select(zero => 1 / zero).To(Sink.Ignore<int>()).Run(program.CreateActorSystem().Materializer()),
         ["Throttle"] = async program => await Source.Single(1).Throttle(1, s_hour, 1, ThrottleMode.Shaping)
@@ -52,7 +52,7 @@ public sealed class EscapeTests
 
     [Theory]
     [InlineData("real timer")]
-    [InlineData("nobody has awaited")]
+    [InlineData("nothing awaited")]
     public void A_scripted_test_only_warns(string slip)
     {
         var cluster = new SimulatedCluster(nodes: 3, seed: 1);

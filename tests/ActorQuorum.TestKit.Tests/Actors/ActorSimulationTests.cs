@@ -64,7 +64,7 @@ public sealed class ActorSimulationTests
             var thread = new Thread(() => idle.Tell("from outside"));
             thread.Start();
             thread.Join();
-        })).ShouldContain("akka://two/user/idle was reached from another thread");
+        })).ShouldContain("akka://two/user/idle was called from another thread");
     }
 
     [Fact]

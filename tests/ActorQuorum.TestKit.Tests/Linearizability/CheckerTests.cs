@@ -16,7 +16,7 @@ public sealed class CheckerTests
         result.Verdict.ShouldBe(Verdict.GivenUp);
         result.IsLinearizable.ShouldBeFalse();
         result.Steps.ShouldBeInRange(1000, 1100);
-        result.ToString().ShouldStartWith("Given up after 1,0");
+        result.ToString().ShouldStartWith("The check gave up after 1,0");
         result.ToString().ShouldContain("of key 'k': 13 operations, 0 of them with an unknown outcome, have too many possible orders.");
         result.ToString().ShouldContain("Allow more steps (maxSteps)");
     }

@@ -38,7 +38,8 @@ internal static class SeededTest
     {
         ArgumentNullException.ThrowIfNull(test);
         if (test.Method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false))
-            throw new ArgumentException("the failure of an async test would be lost: pass async code to cluster.Run", nameof(test));
+            throw new ArgumentException(
+                "this function must not be async, because its exceptions would be lost: pass async code to cluster.Run", nameof(test));
     }
 
     public static SimulatedCluster Start(ulong seed, Func<ulong, SimulatedCluster> start)

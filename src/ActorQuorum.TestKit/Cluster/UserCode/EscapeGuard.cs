@@ -21,21 +21,22 @@ internal static class EscapeGuard
     public static string Explain(EscapeKind kind, UserSite site) => kind switch
     {
         _ when site.Passes("Kestrel") => $"starts Kestrel {site}, which the simulator cannot run. Test the services without the server.",
-        _ when site.Passes("ActorQuorum.QuorumNode") => $"starts a real node {site}. Use a QuorumClient, which reaches the simulated ones.",
+        _ when site.Passes("ActorQuorum.QuorumNode") => $"starts a real node {site}. Use a QuorumClient to connect to the simulated nodes.",
         _ when site.Passes("HashedWheelTimerScheduler") || site.Passes("Akka.Event.LoggingBus") =>
             $"starts an actor system with real threads {site}. Use program.CreateActorSystem, or StartHost for Akka.Hosting.",
         EscapeKind.Timer when site.Passes("HealthCheckPublisher") =>
             "has an IHealthCheckPublisher, which .NET runs on a real timer. Leave it out, and call HealthCheckService in the test.",
         EscapeKind.Timer when site.Passes("GracefulStop") || site.Passes("Akka.Actor.ActorSelection") =>
-            $"starts Akka's real timer {site}. Use Stop and WatchAsync for GracefulStop, and Ask with Identify and a token for ResolveOne.",
+            $"starts Akka's real timer {site}. Use Stop and WatchAsync instead of GracefulStop. "
+            + "Instead of ResolveOne, use Ask with an Identify message and a cancellation token.",
         EscapeKind.Timer when site.Passes("Akka.Actor.Futures") =>
             $"gives Ask a timeout {site}, which is a real timer. Pass the token of a new CancellationTokenSource(timeout, time) instead, "
-            + "where time is program.Time or the host's TimeProvider. Leave akka.actor.ask-timeout unset, and use no router that asks.",
+            + "where time is program.Time or the host's TimeProvider. Leave akka.actor.ask-timeout unset, and avoid routers that use Ask.",
         EscapeKind.Timer =>
             $"starts a real timer {site}, which does not fire in virtual time. Pass program.Time or the host's TimeProvider to "
-            + "Task.Delay, WaitAsync, PeriodicTimer and new CancellationTokenSource. Give other calls the token of such a source.",
+            + "Task.Delay, WaitAsync, PeriodicTimer and new CancellationTokenSource. For other calls, pass the token of that source.",
         EscapeKind.NewThread => $"starts another thread {site}, which the seed cannot control. Use Task.Run without LongRunning.",
-        EscapeKind.BlockingWait => $"blocks its thread {site}, and with it the whole simulation. Use await.",
-        _ => $"opens a socket {site}. Real I/O cannot be replayed: replace it with an object that the test owns.",
+        EscapeKind.BlockingWait => $"blocks its thread {site}, which stops the whole simulation. Use await.",
+        _ => $"opens a socket {site}. Real I/O cannot be replayed: replace it with an in-memory fake.",
     };
 }

@@ -28,6 +28,6 @@ internal sealed class UserGateway(IStoreGateway inner, UserProcess owner) : Gate
     private void CheckOwner()
     {
         if (owner.IsCurrent) return;
-        throw new InvalidOperationException($"only the program '{owner.Name}' can use this store: pass the call to its method Run");
+        throw new InvalidOperationException($"only the program '{owner.Name}' can use this store: make the call inside that program's Run");
     }
 }

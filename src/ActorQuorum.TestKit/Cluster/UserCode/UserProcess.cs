@@ -126,8 +126,8 @@ internal sealed class UserProcess
         var site = UserSite.Of(root);
         if (!isOfUser && !site.HasUserCode) return;
         Host.Suspect(
-            $"{Name} threw an exception {site}, and it was at most logged: {root.GetType().Name}: {root.Message}\n"
-            + "If a search should allow it, set SearchOptions.Tolerates.",
+            $"{Name} threw an exception {site}, and only a supervisor or the log saw it: {root.GetType().Name}: {root.Message}\n"
+            + "If this exception is expected, allow it with SearchOptions.Tolerates.",
             root);
     }
 

@@ -44,7 +44,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
             else RunReady(choice);
         }
 
-        owner.Fail(new InvalidOperationException("its tasks never let the time advance"));
+        owner.Fail(new InvalidOperationException("its tasks never let virtual time advance: add a delay to any loop that polls"));
     }
 
     /// <summary>Runs the rest of the simulation until a task has ended, and the program is awake.</summary>
@@ -52,7 +52,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     {
         var process = owner.Process;
         if (!RunOthers(() => process.IsStopped || (task.IsCompleted && process.PausedUntil <= Simulation.Now), s_maxBlock))
-            owner.Fail(new TimeoutException($"it has waited for the quorum for 10 virtual minutes {UserSite.Here()}"));
+            owner.Fail(new TimeoutException($"it has waited for the cluster for 10 virtual minutes {UserSite.Here()}"));
         if (process.IsStopped) throw new OperationCanceledException("the process has ended");
     }
 
@@ -95,7 +95,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         _pool.Ready[index] = _pool.Ready[^1];
         _pool.Ready.RemoveAt(_pool.Ready.Count - 1);
         if (work.GetType().DeclaringType == typeof(SafeFileHandle))
-            Host.Suspect($"{owner.Name} uses a file. Real I/O cannot be replayed: replace it with an object that the test owns.");
+            Host.Suspect($"{owner.Name} uses a file. Real I/O cannot be replayed: replace it with an in-memory fake.");
 
         // In a search, actors and answers can overtake a task too.
         if (Host.IsStrict && BlockedAt is null && Host.TaskOrder.Next(2) == 0) owner.RunLater(() => _pool.Execute(work));

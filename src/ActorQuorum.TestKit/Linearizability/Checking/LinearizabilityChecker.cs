@@ -52,7 +52,7 @@ public static class LinearizabilityChecker
     }
 
     private static string FormatGiveUpMessage<TInput, TOutput>(object? key, Timeline<TInput, TOutput> timeline, long steps) =>
-        $"Given up after {steps:N0} steps{(key is null ? "" : $" of key '{key}'")}: {timeline.Operations.Count:N0} operations, " +
+        $"The check gave up after {steps:N0} steps{(key is null ? "" : $" of key '{key}'")}: {timeline.Operations.Count:N0} operations, " +
         $"{timeline.Operations.Count(o => o.IsLost):N0} of them with an unknown outcome, have too many possible orders. " +
         "Allow more steps (maxSteps), spread the operations over more keys, or check a shorter history.";
 }

@@ -54,12 +54,12 @@ internal static class HtmlReport
     private static void WriteBody(StringBuilder page, Counterexample counterexample)
     {
         var keySuffix = counterexample.Key is null ? "" : $": key '{counterexample.Key}'";
-        var prefix = counterexample.IsShortest ? "The shortest prefix" : "A prefix (a shorter one may exist: a search was given up)";
+        var prefix = counterexample.IsShortest ? "The shortest prefix" : "A prefix (a shorter one may exist: a search ran out of steps)";
         Write(page, $"<h1>Not linearizable{Escape(keySuffix)}</h1>\n");
         Write(page, $"<p>{prefix} that has no order ends with the return of #{counterexample.Last.Number}. ");
         var unplaced = counterexample.Unplaced;
         Write(page, $"Red with a thick edge: #{unplaced.Number} {Escape(unplaced.Text)}, which could not be placed. ");
-        page.Append("Dashed: unanswered in this prefix, so it may or may not have taken effect. The axis shows events, not time.</p>\n");
+        page.Append("Dashed: no response in this prefix, so it may or may not have taken effect. The axis shows events, not time.</p>\n");
         for (var i = 0; i < counterexample.FurthestOrders.Count; i++)
         {
             var isChosen = i == 0 ? " checked='checked'" : "";

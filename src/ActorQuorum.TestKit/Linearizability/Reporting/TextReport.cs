@@ -14,7 +14,7 @@ internal static class TextReport
         var text = new StringBuilder();
         var events = counterexample.Operations.Count + counterexample.Operations.Count(o => o.ReturnEvent is not null);
         var key = counterexample.Key is null ? "" : $" for key '{counterexample.Key}'";
-        var shortest = counterexample.IsShortest ? "The shortest prefix" : "A prefix (a shorter one may exist: a search was given up)";
+        var shortest = counterexample.IsShortest ? "The shortest prefix" : "A prefix (a shorter one may exist: a search ran out of steps)";
         var last = counterexample.Last.Number;
         WriteLine(text, $"Not linearizable{key}. {shortest} that has no order: {events} events, up to the return of operation {last}.");
         WriteLine(text, $"The operation that could not be placed: {FormatRow(counterexample.Unplaced)}");
@@ -50,7 +50,7 @@ internal static class TextReport
     {
         (not null, { } time) => time.ToString(CultureInfo.InvariantCulture),
         (null, not null) => "still running",
-        _ => "never answered",
+        _ => "no response",
     };
 
     private static void WriteLine(StringBuilder text, FormattableString line) =>
