@@ -78,7 +78,7 @@ public sealed class ClusterPageTests(Browser browser)
         var (first, follower) = (await cluster.LeaderAsync(), await cluster.FollowerAsync());
         var page = await browser.OpenAsync(cluster.GetPageUrl(first));
         await Row(page, follower).GetByRole(AriaRole.Button, new() { Name = "Make leader" }).ClickAsync();
-        await page.GetByRole(AriaRole.Button, new() { Name = "Hand over" }).ClickAsync();
+        await page.GetByRole(AriaRole.Button, new() { Name = "Transfer leadership" }).ClickAsync();
         await Row(page, follower).GetByText("leader", new() { Exact = true }).WaitForAsync();
 
         await page.GetByRole(AriaRole.Button, new() { Name = "Add a member" }).ClickAsync();

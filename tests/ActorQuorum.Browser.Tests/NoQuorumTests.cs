@@ -22,7 +22,7 @@ public sealed class NoQuorumTests(Browser browser)
         await overview.GetByText("Changes need a quorum with a leader.").WaitForAsync();
         (await overview.Locator("main button:enabled").AllInnerTextsAsync()).ShouldBe(["Save a snapshot"]);
         var advice = await overview.Locator(".health").InnerTextAsync();
-        advice.ShouldContain("continues by itself");
+        advice.ShouldContain("resumes automatically");
         advice.ShouldNotMatch("`|recover|new cluster");
 
         var keys = await browser.OpenAsync(cluster.GetPageUrl("n1", "keys?key=color"));

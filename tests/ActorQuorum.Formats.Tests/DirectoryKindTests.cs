@@ -57,7 +57,7 @@ public sealed class DirectoryKindTests : IDisposable
         messages.Add(await Aq.ShouldFailAsync("snapshot", "restore", _example.Backup, "-c", config));
         foreach (var command in s_commands) messages.Add(await Aq.ShouldFailAsync(command, "-c", config, "--yes"));
 
-        messages.ShouldAllBe(message => message.Contains("holds the data of etcd") && message.Contains("aq snapshot restore"));
+        messages.ShouldAllBe(message => message.Contains("holds etcd's data") && message.Contains("aq snapshot restore"));
         ListEverything().ShouldBe(before);
     }
 

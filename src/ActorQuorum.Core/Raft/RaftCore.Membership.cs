@@ -162,7 +162,7 @@ internal sealed partial class RaftCore
     private void RefuseChanges()
     {
         if (_deferredChange is { } request)
-            RefuseChange(request, MembershipRefusal.NotLeader, "this member has handed over its leadership");
+            RefuseChange(request, MembershipRefusal.NotLeader, "this member has transferred its leadership");
         if (_changeRequest is { } requestId)
         {
             _effects.ChangesRefused.Add(

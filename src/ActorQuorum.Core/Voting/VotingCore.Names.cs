@@ -65,7 +65,7 @@ internal sealed partial class VotingCore
         if (refusal is not { Why: RefusalReason.NameTaken, Holder: { } holder } || holder.Id == Self.Id) return;
         BeginLeaving(
             VotingStopReason.NameTaken,
-            $"{peer.Member} refused it, because a live node has the name {Self.Name}: {holder.Host}:{holder.Port}. "
+            $"{peer.Member} rejected it, because a live node has the name {Self.Name}: {holder.Host}:{holder.Port}. "
             + "Give this node another name.");
     }
 }

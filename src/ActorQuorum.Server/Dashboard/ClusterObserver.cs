@@ -114,7 +114,7 @@ internal static class ElectionTimeline
 
     private static string DescribeCause(ElectionRecord record, Func<MemberId, string> getName) => record.Cause switch
     {
-        ElectionCause.HandedOver => $"{getName(record.Previous)} handed over",
+        ElectionCause.HandedOver => $"{getName(record.Previous)} transferred its leadership",
         ElectionCause.NoLeader => "there was no leader before",
         ElectionCause.LeaderSilent when record.Previous == record.Leader => "it had lost its majority",
         ElectionCause.LeaderSilent =>

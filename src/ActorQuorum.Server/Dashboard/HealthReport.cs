@@ -27,10 +27,10 @@ internal sealed class HealthReport
         var self = _status.Self.Id;
         if (Has(self, ProblemKind.Removed)) return ("This node was removed from the cluster", "Use another node's page.");
         if (_status is { Leader.IsNone: true, CanVote: false, Term: 0 })
-            return ("Waiting for all members", "The first start of a cluster needs every member. Later ones need a majority.");
+            return ("Waiting for all members", "The first start of a cluster needs every member. Later starts need only a majority.");
         if (Has(self, ProblemKind.NoQuorum)) return ("No quorum", "Clients cannot write.");
         if (Has(self, ProblemKind.NoLeader)) return ("No leader", "Clients cannot write.");
-        if (_status.Leader.IsNone) return ("Electing a leader", "Requests wait until there is one. This takes about a second.");
+        if (_status.Leader.IsNone) return ("Electing a leader", "Requests wait until a leader is elected, which takes about a second.");
         if (Has(_status.Leader, ProblemKind.Starting))
             return ("Starting", "The cluster accepts writes when its leader has replayed its log.");
         if (Has(self, ProblemKind.Starting))
@@ -39,7 +39,7 @@ internal sealed class HealthReport
         {
             Health.Good => "Healthy",
             Health.Impaired => "Working, but needs attention",
-            _ => "Client requests are being refused",
+            _ => "Client requests are being rejected",
         };
         return (headline, DescribeSpareVoters());
     }

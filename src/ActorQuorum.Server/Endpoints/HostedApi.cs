@@ -189,13 +189,13 @@ internal sealed class HostedApi : IDisposable
         var addresses = _services.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
         api.WarnWhileOpen(
             OpenEndpoints.FindAddresses(_services, addresses),
-            "Use AddActorQuorumServer to serve it on its own port, or add RequireAuthorization (docs/dotnet/embed.md)");
+            "Use AddActorQuorumServer to serve it on its own port, or add RequireAuthorization (docs/dotnet/embed-aspnetcore.md)");
         var port = client[(client.LastIndexOf(':') + 1)..];
         if (!hasOwnServer && client.Length > 0 && addresses.Count > 0
             && !addresses.Any(address => address.TrimEnd('/').EndsWith($":{port}", StringComparison.Ordinal)))
         {
             _log.LogInformation(
-                "{Node} reports the client address {Client}, but this program is listening on {Addresses}. "
+                "{Node} reports the client address {Client}, but this application is listening on {Addresses}. "
                 + "If clients cannot connect, make the client address match a listening address",
                 _options.Name, client, string.Join(", ", addresses));
         }

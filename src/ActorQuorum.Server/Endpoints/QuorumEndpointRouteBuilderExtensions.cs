@@ -16,7 +16,8 @@ public static class QuorumEndpointRouteBuilderExtensions
     /// </summary>
     /// <remarks>
     /// The API is served on all of the application's ports, and can change and delete keys. Add <c>RequireAuthorization</c>, or use
-    /// <c>AddActorQuorumServer</c> instead. Without TLS, gRPC requires an HTTP/2-only Kestrel endpoint (docs/dotnet/embed.md).
+    /// <c>AddActorQuorumServer</c> instead. Without TLS, gRPC requires an HTTP/2-only Kestrel endpoint
+    /// (docs/dotnet/embed-aspnetcore.md).
     /// </remarks>
     /// <param name="endpoints">The route builder, usually a <see cref="WebApplication"/>.</param>
     /// <returns>A builder for adding conventions, such as <c>RequireAuthorization</c>, to all these endpoints.</returns>
@@ -36,7 +37,7 @@ public static class QuorumEndpointRouteBuilderExtensions
     /// <summary>Serves the cluster's web page from the node that <c>AddActorQuorum</c> registered.</summary>
     /// <remarks>
     /// The JSON API that the page needs is served under the same path, so <see cref="MapActorQuorum"/> is not required. That API can
-    /// change and delete keys, so add <c>RequireAuthorization</c> (docs/dotnet/embed.md).
+    /// change and delete keys, so add <c>RequireAuthorization</c> (docs/dotnet/embed-aspnetcore.md).
     /// </remarks>
     /// <param name="endpoints">The route builder, usually a <see cref="WebApplication"/>.</param>
     /// <param name="path">The path of the page, for example <c>/quorum</c>.</param>

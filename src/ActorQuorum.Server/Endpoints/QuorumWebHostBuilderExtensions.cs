@@ -33,7 +33,8 @@ public static class QuorumWebHostBuilderExtensions
             services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(_ => served));
             services.RemoveAll<QuorumClient>().AddSingleton(_ => new QuorumClient(TestQuorum.CreateClient(served.Address)));
             if (services.FirstOrDefault(service => service.ServiceType == typeof(QuorumStart)) is not { } embedded) return;
-            if (node is not null) throw new InvalidOperationException("This program embeds its own node. Pass none to UseInMemoryQuorum.");
+            if (node is not null)
+                throw new InvalidOperationException("This application embeds its own node, so do not pass a node to UseInMemoryQuorum.");
             services.Replace(ServiceDescriptor.Singleton(provider => ((QuorumStart)embedded.ImplementationFactory!(provider)).InMemory()));
         });
     }

@@ -24,7 +24,7 @@ internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
     public string EncodingName => Name;
 
     private static RpcException Incomplete =>
-        new(new(StatusCode.Internal, "grpc: failed to read decompressed data: the gzip stream is incomplete or damaged"));
+        new(new(StatusCode.Internal, "grpc: failed to read decompressed data: the gzip stream is incomplete or corrupt"));
 
     public Stream CreateCompressionStream(Stream stream, CompressionLevel? compressionLevel) => throw new NotSupportedException();
 

@@ -120,7 +120,7 @@ internal sealed class ClientTls : IDisposable
     private void Close(ConnectionContext connection, string reason)
     {
         _refusalLog.Add(connection, reason[..KindLength], reason);
-        connection.Abort(new ConnectionAbortedException("The client's certificate is refused."));
+        connection.Abort(new ConnectionAbortedException("The client's certificate is rejected."));
     }
 
     /// <summary>Returns why a client's certificate is refused, or null.</summary>
@@ -136,7 +136,7 @@ internal sealed class ClientTls : IDisposable
         var refusal = errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(
                 presented, chain, "its certificate is not valid for client authentication",
-                "its certificate is not signed by an authority in server.tls.authority")
+                "its certificate is not signed by a CA in server.tls.authority")
             : rules.Check(presented, chain);
         return refusal is null ? null : $"{refusal}: {presented.Subject}";
     }
@@ -153,8 +153,8 @@ internal sealed class ClientTls : IDisposable
         var isCertificateAlert = text.Contains("alert", StringComparison.Ordinal)
             && (text.Contains("certificate", StringComparison.Ordinal) || text.Contains("unknown ca", StringComparison.Ordinal));
         return isCertificateAlert
-            ? $"it rejected this node's certificate ({text}): "
-                + "configure the client to trust the certificate authority, and use a host name from the certificate"
+            ? $"it rejected this node's certificate ({text}): configure the client to trust the CA, "
+                + "and use a host name from the certificate"
             : $"the TLS handshake failed: {text}";
     }
 
@@ -163,7 +163,7 @@ internal sealed class ClientTls : IDisposable
         if (failure is not null)
         {
             _log.LogError(
-                "the certificate files for clients have changed, but cannot be used, so the old ones stay in use: {Reason}",
+                "the TLS files of the client port have changed but cannot be loaded, so the previous certificates stay in use: {Reason}",
                 failure.Message);
             return;
         }

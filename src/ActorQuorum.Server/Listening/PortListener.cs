@@ -121,13 +121,15 @@ internal sealed class PortListener : IDisposable
     {
         using var memory = Memory?.TryOpen(bufferBytes =>
         {
-            _refusalLog.Add(connection, "buffers", $"it had {bufferBytes >> 10} KiB of unread data, and others needed the memory");
-            connection.Abort(new("The connection holds memory that others need."));
+            _refusalLog.Add(connection, "buffers",
+                $"it had {bufferBytes >> 10} KiB of unread data, and other connections needed the memory");
+            connection.Abort(new("The connection holds memory that other connections need."));
         });
         if (Memory is not null && memory is null)
         {
             _refusalLog.Add(
-                connection, "memory", "the memory for connections is used up: let clients share connections, or give the process more");
+                connection, "memory",
+                "the memory for connections is exhausted: let clients share connections, or give the process more memory");
             return;
         }
 

@@ -71,7 +71,7 @@ internal sealed class AnswerMemory(MemoryBudget budget, TimeProvider time)
             ? Refusal.NoMemoryFor(sizeBytes, maxBytes).ToException()
             : new Status(
                 StatusCode.InvalidArgument,
-                $"actorquorum: the answer has {sizeBytes} bytes, but this member can convert only {maxJsonBytes} to JSON; use gRPC")
+                $"actorquorum: the response has {sizeBytes} bytes, but this member can convert only {maxJsonBytes} to JSON; use gRPC")
                 .ToException();
     }
 

@@ -63,7 +63,7 @@ internal static class ErrorTable
             new(StatusCode.FailedPrecondition, "actorquorum: the cluster already has the maximum number of members"),
         QuorumError.UnknownProcessor => new(StatusCode.Unimplemented, "actorquorum: there is no processor with this name"),
         QuorumError.ProcessorFailed => new(StatusCode.Aborted, "actorquorum: the processor failed, and its changes were discarded"),
-        QuorumError.Refused => new(StatusCode.InvalidArgument, "actorquorum: the request was refused"),
+        QuorumError.Refused => new(StatusCode.InvalidArgument, "actorquorum: the request was rejected"),
         QuorumError.UpgradeNeeded => new(StatusCode.FailedPrecondition, EtcdErrors.NeedsUpgrade),
         _ => new(StatusCode.Internal, $"actorquorum: {error}, an error that etcd's API does not define"),
     };

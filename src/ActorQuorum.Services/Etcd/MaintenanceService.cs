@@ -177,8 +177,8 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
         {
             throw new Status(
                 StatusCode.Unavailable,
-                "actorquorum: this member has not caught up since its start, so a backup would lack writes. "
-                + "Wait, or use another member. If the majority is lost for good, run `aq recover` first").ToException();
+                "actorquorum: this member has not caught up since it started, so a backup would miss recent writes. "
+                + "Wait, or use another member. If the majority is permanently lost, run `aq recover` first").ToException();
         }
     }
 }

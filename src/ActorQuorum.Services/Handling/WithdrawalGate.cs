@@ -39,7 +39,7 @@ internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDis
         var isGo = IsGoClient(call);
         if (call.Method == "/etcdserverpb.Maintenance/Snapshot")
         {
-            var reason = $"actorquorum: {cause.Description} Its data may be old, so save the backup from another member.";
+            var reason = $"actorquorum: {cause.Description} Its data may be stale, so save the backup from another member.";
             throw new Status(StatusCode.Unavailable, reason).ToException();
         }
 

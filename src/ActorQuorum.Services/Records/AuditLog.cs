@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Records;
 
 /// <summary>
-/// Records who has changed users, roles or members, taken a backup or erased data, and who was refused (docs/operate/logs.md,
-/// "Who did what"). Failures and removals of keys can come in floods, so they are summed up.
+/// Records who has changed users, roles or members, taken a backup or erased data, and who was refused
+/// (docs/operate/audit-log.md). Failures and removals of keys can come in floods, so they are summed up.
 /// </summary>
 internal sealed class AuditLog : IDisposable
 {

@@ -46,7 +46,7 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget, Stream
         lock (_gate)
         {
             if (call.Id <= _lastId || call.Id == long.MaxValue) throw Invalid($"the call {call.Id} follows the call {_lastId}");
-            if (_running.Count + _unsent.Answers.Count >= MaxCalls) throw Invalid($"more than {MaxCalls} calls have no answer");
+            if (_running.Count + _unsent.Answers.Count >= MaxCalls) throw Invalid($"more than {MaxCalls} calls are waiting for a response");
             _lastId = call.Id;
             if (_isAbandoned || !StreamedCalls.CanServe(call) || !budget.TryTakeRequest(sizeBytes))
             {

@@ -93,7 +93,7 @@ internal sealed class EventSender(
         throw new QuorumException(
             QuorumError.TooLarge,
             $"the events of one revision have {sizeBytes} bytes, but a response can have only {options.MaxResponseBytes}; "
-            + "watch with fragments or without prev_kv, or read the keys again and watch from there");
+            + "watch with fragments or without prev_kv, or read the keys again and watch from that read's revision");
     }
 
     private async ValueTask<bool> TryCheckAsync(IEnumerable<WatchEvent> events, IReadOnlySet<KeyVersion> suspects)

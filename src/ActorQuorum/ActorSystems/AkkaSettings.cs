@@ -117,7 +117,7 @@ internal static class AkkaSettings
         {
             var name = settings.GetString(path, null) ?? AkkaKeys.Reference.GetString(path, null)
                 ?? throw CreateError($"{path} is missing: set it, or correct enabled-transports or applied-adapters.");
-            if (FindClass(name) is null) throw CreateError($"{path} names \"{name}\", but this program has no such class: correct it.");
+            if (FindClass(name) is null) throw CreateError($"{path} names \"{name}\", but this application has no such class: correct it.");
         }
     }
 

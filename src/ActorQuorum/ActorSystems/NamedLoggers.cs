@@ -42,7 +42,7 @@ internal static class NamedLoggers
     private static Config Override(Config section, string setting) => ConfigurationFactory.ParseString(setting).WithFallback(section);
 
     private static Type Load(string name) => AkkaSettings.FindClass(name) ?? throw new InvalidOperationException(
-        $"{Key} names \"{name}\", but this program has no such class. Correct the name, or reference the logger's package");
+        $"{Key} names \"{name}\", but this application has no such class. Correct the name, or reference the logger's package");
 
     private static bool IsClassOf(string library, string suffix, string? name) =>
         name?.Split(',', StringSplitOptions.TrimEntries) is [var type, var assembly, ..]

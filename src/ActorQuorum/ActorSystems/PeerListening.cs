@@ -20,7 +20,7 @@ internal static class PeerListening
         var logger = options.Loggers.CreateLogger("ActorQuorum.Transport");
         WarnOfUnknownKeys(options.Akka, logger);
         if (listen != options.Address)
-            logger.LogInformation("Listening on {Listen} for the other members, which dial {Advertised}", listen, options.Address);
+            logger.LogInformation("Listening on {Listen} for the other members, which connect to {Advertised}", listen, options.Address);
         if (!listen.HasName) return options;
         try
         {

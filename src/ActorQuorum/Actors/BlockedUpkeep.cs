@@ -37,7 +37,7 @@ internal sealed class BlockedUpkeep(ActorHost context, Replica node)
         foreach (var (work, (since, reason)) in _blocked)
         {
             if (context.Now - since < s_patience) continue;
-            var what = work == UpkeepWork.Merge ? "merge its index files or free their garbage" : "take a snapshot";
+            var what = work == UpkeepWork.Merge ? "merge its index files or reclaim the space of obsolete data" : "take a snapshot";
             var description = $"{node.Name} cannot {what}: {reason}.";
             node.View.Problems.Set(new(ProblemKind.UpkeepBlocked, description, Remedy));
             return;

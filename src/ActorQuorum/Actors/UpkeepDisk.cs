@@ -51,7 +51,7 @@ internal sealed class UpkeepDisk(ActorHost context, Replica node, Func<bool> isN
     public bool LeavesFree(long bytes, long reserveBytes) => Snapshots.Files.GetFreeBytes(Snapshots.Directory) - bytes >= reserveBytes;
 
     public string DescribeDiskFull(string path) =>
-        $"the disk has no room for {path}, because {node.Options.Log.ReserveBytes} bytes are reserved for the log; free some space";
+        $"the disk has no free space for {path}, because {node.Options.Log.ReserveBytes} bytes are reserved for the log; free some space";
 
     /// <summary>Deletes unused older snapshots. A node without a disk also deletes the newest one.</summary>
     public void CleanUp()

@@ -142,9 +142,9 @@ internal sealed class DataDirectory : IDisposable
 
     /// <summary>Returns what to do if the configuration does not match a directory. A member's id does not depend on the others.</summary>
     public static string GetMismatchAdvice(IdentityFile identity, MemberId configured) => identity.Member == configured
-        ? "The names in cluster.members differ from those of the first start or the restore. Restore them: they determine the cluster id. "
-            + "Change the members with `aq member add` and `aq member remove`."
-        : "Set the right node.data-dir, or restore the cluster id and members from the first start. "
+        ? "The names in cluster.members differ from the names at the first start or the restore. Change them back, "
+            + "because they determine the cluster ID. To change the membership, use `aq member add` and `aq member remove`."
+        : "Set the correct node.data-dir, or change the cluster ID and the members back to their values at the first start. "
             + "After `aq snapshot restore`, use the same names as for that command.";
 
     /// <exception cref="FileLostException">Another process could lock the directory.</exception>
@@ -243,7 +243,7 @@ internal sealed class DataDirectory : IDisposable
             ? "Restore the log"
             : $"{string.Join(" and ", others)} contain data, so the identity may be an older copy. Restore the log or the latest identity";
         return new DataDirectoryException(
-            $"The data directory {path} has an identity, but {log} has no log: acknowledged entries may be lost. {hint}, "
-            + "or move the whole directory away and let this node join again with an empty one.");
+            $"The data directory {path} has an identity, but {log} has no log: acknowledged entries may be lost. "
+            + $"{hint}, or move the whole directory away and let this node rejoin the cluster with an empty directory.");
     }
 }

@@ -71,7 +71,7 @@ internal static class EraDirectories
         throw new DataDirectoryException(
             $"The data directory {root} has data in {string.Join(" and ", found)}, but no identity: "
             + $"the file {Path.Combine(root, IdentityFile.Name)} is missing. "
-            + "Restore that file, or move the whole directory away and let this node join again with an empty one.");
+            + "Restore that file, or move the whole directory away and let this node rejoin the cluster with an empty directory.");
     }
 
     /// <summary>

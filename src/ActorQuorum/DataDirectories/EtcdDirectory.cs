@@ -14,9 +14,10 @@ internal static class EtcdDirectory
     {
         if (Find(files, path, nodeName) is not { } member || files.ListIfExists(path).Contains(IdentityFile.Name)) return;
         throw new DataDirectoryException(
-            $"The data directory {path} cannot be used, because {member} holds the data of etcd, which a node cannot open. "
-            + "To import it, run `etcdctl snapshot save etcd.db`, stop etcd, and run `aq snapshot restore etcd.db` with a new data "
-            + $"directory. If etcd no longer runs, restore {Path.Combine(member, "snap", "db")} with --skip-hash-check. "
+            $"The data directory {path} cannot be used, because {member} holds etcd's data, which a node cannot open. "
+            + "To import it, run `etcdctl snapshot save etcd.db`, stop etcd, "
+            + "and run `aq snapshot restore etcd.db` with a new data directory. "
+            + $"If etcd no longer runs, restore {Path.Combine(member, "snap", "db")} with --skip-hash-check. "
             + "To start empty, choose another directory. Nothing was changed.");
     }
 

@@ -70,7 +70,7 @@ public static class QuorumServiceCollectionExtensions
     /// </para>
     /// <para>
     /// A service that ignores its token, or whose process was paused, may still be running when the next leader starts its instance.
-    /// Use the term as a fencing token to protect external systems (docs/dotnet/locks.md). A host with only a client uses a lock.
+    /// Use the term as a fencing token to protect external systems (docs/dotnet/fencing.md). A host with only a client uses a lock.
     /// </para>
     /// </remarks>
     /// <typeparam name="T">The service, usually a <see cref="BackgroundService"/>.</typeparam>

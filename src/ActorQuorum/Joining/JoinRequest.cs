@@ -68,8 +68,8 @@ internal static class JoinRequest
                 + $"belongs to cluster {stored.ClusterId:x}, but {endpoints} belongs to {answer.Header.ClusterId:x}.";
             if (refusesFounder || await IsReplacedAsync(options, stored, tls, cancellationToken).ConfigureAwait(false))
             {
-                throw new IOException($"{options.Name} cannot join: {mismatch} "
-                    + "If that cluster has replaced this node's, move the directory away, and join it. "
+                throw new IOException($"{options.Name} cannot join: {mismatch} If that cluster has replaced this node's cluster, "
+                    + "move the data directory away and start the node again. "
                     + "Without --join and cluster.join, the node would start, and both clusters could accept writes.");
             }
 

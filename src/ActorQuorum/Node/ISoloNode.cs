@@ -1,6 +1,6 @@
 namespace ActorQuorum;
 
-/// <summary>A node that can leave its cluster or delete its data while it runs (docs/operate/recovery.md, "Running nodes").</summary>
+/// <summary>A node that can leave its cluster or delete its data while it runs (docs/reference/recovery.md).</summary>
 /// <remarks>Both operations restart the node in-process. Clients, role subscriptions and scripts survive the restart.</remarks>
 public interface ISoloNode
 {

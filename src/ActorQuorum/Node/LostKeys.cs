@@ -11,7 +11,7 @@ namespace ActorQuorum.Node;
 /// <param name="HasMore">Whether more of the chosen keys are lost than one command can hold.</param>
 internal sealed record GivenUp(IReadOnlyList<LostKey> Keys, long RefusedIndex, bool HasMore);
 
-/// <summary>Lists and gives up the values that a running node has lost (docs/operate/recovery.md, "Give up lost values").</summary>
+/// <summary>Lists and gives up the values that a running node has lost (docs/operate/corruption.md, "Discard lost values").</summary>
 internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time)
 {
     /// <summary>The oldest revision that can be read.</summary>
@@ -38,7 +38,8 @@ internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time
         if (blockedIndex > 0 && blocking is not null)
         {
             var needed = chosen.Find(key => key.Version.HasKey(blocking)) ?? throw Refused(
-                $"{setup.Name} applies no more writes until the key {LostKey.GetName(blocking)} is given up; name that key too");
+                $"{setup.Name} cannot apply further writes until the key {LostKey.GetName(blocking)} is discarded; "
+                + "add that key to the command");
             chosen = [needed, .. chosen.Where(key => key != needed)];
         }
 
@@ -63,7 +64,7 @@ internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time
         var members = (await ((IServedNode)node).SurveyAsync(cancellationToken).ConfigureAwait(false)).Members;
         var absent = string.Join(", ", members.Where(member => member.Summary is null).Select(member => member.Member.Name));
         if (absent.Length > 0 && !ignoresAbsent)
-            throw Refused($"{absent} did not answer, and may still have the values. Start all members, or add --without-absent");
+            throw Refused($"{absent} did not respond, and may still have the values. Start all members, or add --without-absent");
         if (blockedIndex > 0 && members.FirstOrDefault(member => member.Summary?.AppliedIndex >= blockedIndex) is { Member: var ahead })
         {
             throw Refused(
@@ -82,7 +83,8 @@ internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time
         }
         catch (TimeoutException)
         {
-            throw Refused("the other members did not say whether they have the values. If a majority is lost for good, use `aq recover`");
+            throw Refused(
+                "the other members did not say whether they have the values. If a majority is permanently lost, use `aq recover`");
         }
     }
 }

@@ -34,7 +34,7 @@ public sealed partial class QuorumNode
                 .UntilAsync(() => Status is { Leader.IsNone: false } status && status.Leader != status.Self.Id).ConfigureAwait(false);
             if (IsLeader && ReachesQuorum && !cancellationToken.IsCancellationRequested)
                 _services.Logger.LogWarning(
-                    "{Node} found no follower to take over within {Seconds} s. The others will elect a leader",
+                    "{Node} found no follower to transfer its leadership to within {Seconds} s. The other members will elect a leader",
                     _options.Name, timeout.TotalSeconds);
         }
 

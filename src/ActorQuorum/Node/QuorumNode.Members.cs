@@ -81,7 +81,7 @@ public sealed partial class QuorumNode : IMembershipNode
         if (!MembershipEncoding.TryDecode(answer.Payload.Span, out var membership))
             throw Refused(
                 QuorumError.OutcomeUnknown,
-                "the leader changed the members, but its answer cannot be decoded; run the same release on all nodes");
+                "the leader changed the members, but its response cannot be decoded; run the same release on all nodes");
         return [.. membership.Members.Select(_instance.Actors.View.ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
     }
 

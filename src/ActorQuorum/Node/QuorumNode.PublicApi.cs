@@ -128,7 +128,7 @@ public sealed partial class QuorumNode
     /// The work starts two election timeouts after this node becomes the leader, which gives a partitioned former leader time to
     /// cancel its own work. A new run waits for this node's previous run to complete. Work can overlap with the next leader's only
     /// if it ignores its token or its process was paused. Use the term as a fencing token to protect external systems in those
-    /// cases (docs/dotnet/locks.md).
+    /// cases (docs/dotnet/fencing.md).
     /// </remarks>
     /// <param name="work">
     /// The work to run. It receives the node's role, including the term. If it completes, it does not run again in the same term.

@@ -94,7 +94,7 @@ public sealed partial class QuorumNode : ISoloNode
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            _services.Logger.LogError(failure, "{Node} could not load its data again: {Reason}", _options.Name, failure.Message);
+            _services.Logger.LogError(failure, "{Node} could not reload its data: {Reason}", _options.Name, failure.Message);
         }
     }
 

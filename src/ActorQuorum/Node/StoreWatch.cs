@@ -64,7 +64,7 @@ internal static class StoreWatch
             throw new QuorumException(
                 QuorumError.TooLarge,
                 $"the changes of revision {changes[0].ModRevision} have {sizeBytes} bytes of values, but this member has memory for "
-                + $"{hub.MaxLoadedBytes}; read the keys again and watch from there, and delete fewer keys at a time");
+                + $"{hub.MaxLoadedBytes}; read the keys again and watch from that read's revision, and delete fewer keys at a time");
         }
 
         // Changes cannot be dropped, so cap the reservation at a size that the budget can grant.

@@ -90,7 +90,7 @@ internal readonly record struct HostAndPort(string Host, int Port)
         }
         catch (SocketException cause) when (cause.SocketErrorCode is SocketError.TryAgain)
         {
-            throw new SocketException((int)SocketError.TryAgain, "the name does not resolve, or no name server answers");
+            throw new SocketException((int)SocketError.TryAgain, "the name does not resolve, or no name server responds");
         }
         catch (Exception cause) when (cause is SocketException or ArgumentException)
         {

@@ -33,7 +33,7 @@ internal static class OwnAddress
             {
                 if (cause.SocketErrorCode != logged)
                     logger.LogWarning(
-                        "Cannot listen on {Host} yet: {Reason}. Trying again for {Seconds:0} s", host, cause.Message, left.TotalSeconds);
+                        "Cannot listen on {Host} yet: {Reason}. Retrying for {Seconds:0} s", host, cause.Message, left.TotalSeconds);
                 logged = cause.SocketErrorCode;
             }
 

@@ -65,7 +65,7 @@ internal static class PeerGate
         {
             return new(RefusalKind.WrongReceiver,
                 $"{NameOf(self)} (member {self.Self}) is listening here, not member {header.To}. Compare the members' peer addresses. "
-                + $"If {NameOf(self)} was removed and added again, it has a new id: {RejoinAdvice}.");
+                + $"If {NameOf(self)} was removed and added again, it has a new ID: {RejoinAdvice}.");
         }
 
         if (header.From == self.Self)
@@ -123,9 +123,8 @@ internal static class PeerGate
         if (header.From.IsNone || self.AcceptsUnknownPeers?.Invoke() != true)
         {
             return new(RefusalKind.NotAMember,
-                $"{NameOf(header)} (member {header.From}) is not a known member of the cluster of {NameOf(self)}. "
-                + "It was removed, or not added yet. Otherwise, compare cluster.members. "
-                + $"If it was added again under a new id, {RejoinAdvice}.");
+                $"{NameOf(header)} (member {header.From}) is not a known member of the cluster of {NameOf(self)}. It was removed, "
+                + $"or not added yet. Otherwise, compare cluster.members. If it was added again under a new ID, {RejoinAdvice}.");
         }
 
         if (header.Contact is not { } contact)

@@ -52,7 +52,7 @@ internal sealed partial class RemotePeers
         // Throttle all unknown senders together, because an attacker can use a different id in each message.
         var sender = _peers.ContainsKey(header.From) ? header.From : MemberId.None;
         if (_throttle.Allows($"refused {sender} {refusal.Reason}", periods))
-            _logger.LogWarning("Refusing messages from another node ({Reason}): {Text}", refusal.Reason, refusal.Text);
+            _logger.LogWarning("Rejecting messages from another node ({Reason}): {Text}", refusal.Reason, refusal.Text);
     }
 
     /// <summary>Explains why a member that reaches this node cannot be reached in return.</summary>
@@ -62,8 +62,8 @@ internal sealed partial class RemotePeers
         if (_options.IsVoting || HostAndPort.Matches(reported, dialled) || _options.DialAddresses.ContainsKey(peer.Name)) return;
         if (!_throttle.Allows($"moved {peer.Id}", LogThrottle.ForeignPeriods)) return;
         _logger.LogWarning(
-            "Member {Peer} reports the peer address {Reported}, but this node dials {Dialled}. "
-            + "If the member has moved, see docs/operate/members.md.",
+            "Member {Peer} reports the peer address {Reported}, but this node connects to {Dialled}. "
+            + "If the member has moved, see docs/operate/move-members.md.",
             peer.Name, PeerGate.Sanitize(reported), dialled);
     }
 
@@ -79,8 +79,8 @@ internal sealed partial class RemotePeers
             {
                 if (unknown.Find(peer => !peer.IsConnected) is not { } evicted)
                     return (null, new(RefusalKind.Full,
-                        $"{PeerGate.NameOf(header)} was refused, "
-                        + $"because {_options.UnknownPeerLimit} unknown nodes are already connected."));
+                        $"{PeerGate.NameOf(header)} was rejected, because {_options.UnknownPeerLimit} unknown nodes are "
+                        + "already connected."));
                 _peers.TryRemove(evicted.Id, out _);
                 Forget(evicted);
             }
@@ -178,7 +178,7 @@ internal sealed partial class RemotePeers
 
     private static string GetReason(Exception cause) => cause.GetBaseException() switch
     {
-        OperationCanceledException => "it did not answer in time",
+        OperationCanceledException => "it did not respond in time",
         var root => PeerGate.Sanitize(root.Message).TrimEnd('.'),
     };
 

@@ -20,8 +20,8 @@ internal sealed class AdvertisedAddresses(MemberInfo self, IReadOnlyList<MemberI
     {
         if (HostAndPort.IsWildcard(contact.PeerAddress) && !members.All(IsLocal))
             throw new ArgumentException(
-                $"Other members cannot dial {contact.PeerAddress}. Pass the member's host name or IP address, "
-                + $"and set peers.listen = \"{contact.PeerAddress}\" in its configuration.");
+                $"Other members cannot connect to {contact.PeerAddress}. "
+                + $"Pass the member's host name or IP address, and set peers.listen = \"{contact.PeerAddress}\" in its configuration.");
         var peer = OrLoopback(contact.PeerAddress);
         var host = peer.Length > 0 ? peer : members.FirstOrDefault(member => member.Id == updated)?.PeerAddress ?? "";
         return new(contact.Name, peer, GetClientAddress(contact.ClientAddress, host));

@@ -24,7 +24,7 @@ internal static class MemberFitness
     /// <summary>Returns the text for callers if this member has no room for new entries, and the cluster goes on without it.</summary>
     public static string? ExplainWhyStuck(this Replica node) =>
         node.IsFullAndSpare(node.Self) && node.View.Problems.Find(ProblemKind.CannotCatchUp) is { } problem
-            ? $"{problem.Description} Ask another member, or free some space on {node.Name}"
+            ? $"{problem.Description} Use another member, or free some space on {node.Name}"
             : null;
 
     /// <summary>Whether a member's disk is full, and the cluster goes on without it. It then counts as down.</summary>

@@ -55,7 +55,7 @@ internal sealed class ProblemBoard(MemberInfo self, ILogger? logger)
     {
         if (Find(kind) is null) return;
         lock (_gate) Publish(_own.Remove(kind));
-        logger?.LogInformation("The problem {Kind} of {Node} has ended", kind.ToName(), self.Name);
+        logger?.LogInformation("The problem {Kind} of {Node} is resolved", kind.ToName(), self.Name);
     }
 
     /// <summary>Returns the kinds of problem that this node or another member has itself.</summary>

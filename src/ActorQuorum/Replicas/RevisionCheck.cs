@@ -178,4 +178,4 @@ internal sealed class RevisionCheck
 /// <summary>Stops a node whose replay would change what clients have already seen.</summary>
 internal sealed class ReplayDiffersException(RevisionMark earlier, long revision) : Exception(
     $"replaying the log gives revision {revision} at entry {earlier.Index}, which had revision {earlier.Revision} before the restart; "
-    + "start the previous build, or see docs/operate/recovery.md, \"Members that differ\"");
+    + "start the previous build, or see docs/operate/corruption.md");

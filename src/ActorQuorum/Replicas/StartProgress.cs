@@ -68,7 +68,7 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
         if (!isSlow || isBlocked)
         {
             view.Problems.Clear(ProblemKind.Starting);
-            if (HasStarted) node.Logger.LogInformation("{Node} has started, and serves reads", node.Name);
+            if (HasStarted) node.Logger.LogInformation("{Node} has started and is serving reads", node.Name);
             return;
         }
 

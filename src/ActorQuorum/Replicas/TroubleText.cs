@@ -7,18 +7,19 @@ internal static class TroubleText
 {
     public static string Describe(this MemberTrouble trouble, string member) => trouble switch
     {
-        MemberTrouble.DiskHung => $"The disk of {member} does not complete its writes, so its data is not up to date.",
+        MemberTrouble.DiskHung => $"The disk of {member} is not completing writes, so the member's data is stale.",
         MemberTrouble.LostEntries => $"{member} has lost entries that it had acknowledged: its data directory is an older copy.",
-        MemberTrouble.Superseded => $"The cluster ignores the data directory of {member}, because it knows one that seems to be newer.",
+        MemberTrouble.Superseded => $"The cluster ignores the data directory of {member}, "
+            + "because it knows of a data directory for this member that seems to be newer.",
         _ => "",
     };
 
     public static string Advise(this MemberTrouble trouble) => trouble switch
     {
-        MemberTrouble.DiskHung => "Check that disk. The member continues when the disk responds.",
+        MemberTrouble.DiskHung => "Check that disk. The member resumes when the disk responds.",
         MemberTrouble.LostEntries =>
-            "It will copy the leader's data automatically, if the others have a majority (docs/operate/recovery.md).",
-        MemberTrouble.Superseded => "It will copy the leader's data automatically.",
+            "The member will copy the leader's data automatically, if the others have a majority (docs/reference/recovery.md).",
+        MemberTrouble.Superseded => "The member will copy the leader's data automatically.",
         _ => "",
     };
 

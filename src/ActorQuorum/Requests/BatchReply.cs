@@ -38,7 +38,7 @@ internal sealed class BatchReply(Request[] puts) : IReplyTo
         else if (result.Error!.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal))
         {
             // Only a batch with refused puts has an answer that can be lost.
-            Fail(QuorumError.OutcomeUnknown, "the put's result was lost, and it may have been refused; read the data before you retry");
+            Fail(QuorumError.OutcomeUnknown, "the put's result was lost, and it may have been rejected; read the data before you retry");
         }
         else
         {

@@ -14,7 +14,8 @@ namespace ActorQuorum.Requests;
 internal sealed class PendingRequests(Replica node)
 {
     private static readonly Hold s_windowFull = new(
-        QuorumError.Overloaded, "overloaded: earlier large requests use the memory; retry, or send fewer at a time", CanWait: true);
+        QuorumError.Overloaded,
+        "overloaded: earlier large requests are using the available memory; retry, or send fewer at a time", CanWait: true);
 
     private readonly LimitOptions _limits = node.Options.Limits;
     private readonly Dictionary<long, Request> _byId = [];
@@ -104,7 +105,8 @@ internal sealed class PendingRequests(Replica node)
         }
 
         Fail(request, QuorumError.OutcomeUnknown,
-            $"two leaders were lost during this call of the processor '{request.Processor}'; check their logs before you retry");
+            $"the leader failed twice during this call of the processor '{request.Processor}'; "
+            + "check the logs of both former leaders before you retry");
     }
 
     /// <summary>Fails a request whose attempt had no effect, or retries it if an earlier attempt may have been applied.</summary>
@@ -258,11 +260,11 @@ internal sealed class PendingRequests(Replica node)
             $"the leader {node.NameOf(leader)} could not be reached within {timeout}; check the network between this node and the leader"),
         { Stage: RequestStage.Waiting } => (QuorumError.NoLeader,
             $"no leader could be reached within {timeout}; check that a majority of the members is running and connected"),
-        { IsQuery: true } => (QuorumError.TimedOut, $"no answer within {timeout}; you can safely retry the request"),
+        { IsQuery: true } => (QuorumError.TimedOut, $"no response within {timeout}; you can safely retry the request"),
         { Result: not null } => (QuorumError.OutcomeUnknown,
             $"the leader has applied the command, but {node.Name} has not caught up within {timeout}; read the data on another member"),
         _ => (QuorumError.OutcomeUnknown,
-            $"no answer within {timeout}; the command may or may not take effect: read the data before you retry"),
+            $"no response within {timeout}; the command may or may not take effect: read the data before you retry"),
     };
 
     private void Track(Request request)

@@ -57,7 +57,7 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
         {
             _waiting.Dequeue();
             memory.Return(next.SizeBytes);
-            if (_ticks > next.LastTick) SendError(next.To, next.Reply, next.SizeBytes, "waited too long behind other large answers");
+            if (_ticks > next.LastTick) SendError(next.To, next.Reply, next.SizeBytes, "waited too long behind other large responses");
             else SendLarge(next.To, next.Reply, next.SizeBytes);
         }
     }
@@ -72,7 +72,7 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
         }
         else if (size > maxAnswerBytes)
         {
-            SendError(to, reply, size, "is too large to be passed on with this much memory");
+            SendError(to, reply, size, "is too large to be forwarded with the available memory");
         }
         else if (HasRoomFor(size))
         {
@@ -124,7 +124,7 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
     /// <summary>Sends an error in place of a large reply, so that the follower need not time out.</summary>
     private void SendError(MemberId to, ForwardReply reply, int size, string problem) => Send(to, new ForwardReply(
         reply.RequestId, null, QuorumError.OutcomeUnknown,
-        $"the command was applied, but the leader's answer of {size} bytes {problem}; read the data again, or ask for less data"));
+        $"the command was applied, but the leader's response of {size} bytes {problem}; read the data again, or ask for less data"));
 
     private static int SizeOf(string? text) => text is null ? 0 : Encoding.UTF8.GetByteCount(text);
 

@@ -7,22 +7,22 @@ namespace ActorQuorum.Requests;
 internal sealed record ShutdownReason(QuorumError Error, string Text, string Unanswered)
 {
     public static ShutdownReason Stop { get; } = new(
-        QuorumError.Stopped, "the node is stopping; ask another member",
-        "the node stopped before it answered; read the data before you retry");
+        QuorumError.Stopped, "the node is stopping; use another member",
+        "the node stopped before it responded; read the data before you retry");
 
     /// <summary>The node leaves its cluster and continues alone.</summary>
     public static ShutdownReason Solo { get; } = new(
         QuorumError.NoLeader, "the node is leaving its cluster; retry in a moment",
-        "the node left its cluster before it answered; the old cluster may or may not have applied the request: "
+        "the node left its cluster before it responded; the old cluster may or may not have applied the request: "
         + "read the data before you retry");
 
     /// <summary>The node starts again from its data directory, without its old state in memory.</summary>
     public static ShutdownReason Reload { get; } = new(
-        QuorumError.NoLeader, "the node is loading its data again; retry in a moment, or ask another member",
-        "the node restarted to load its data again before it answered; read the data before you retry");
+        QuorumError.NoLeader, "the node is reloading its data; retry in a moment, or use another member",
+        "the node restarted to reload its data before it responded; read the data before you retry");
 
     /// <summary>The node deletes its data and starts again.</summary>
     public static ShutdownReason Reset { get; } = new(
         QuorumError.NoLeader, "the node is being reset; retry in a moment",
-        "the node was reset before it answered, and its data is deleted");
+        "the node was reset before it responded, and its data is deleted");
 }

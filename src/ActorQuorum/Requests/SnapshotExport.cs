@@ -47,7 +47,7 @@ internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<S
                 ? new QuorumException(QuorumError.Stopped, "the node has stopped", failure)
                 : new QuorumException(
                     QuorumError.Refused,
-                    "a value on this member's disk is damaged; save the snapshot from another member, or again when the value is healed",
+                    "a value on this member's disk is corrupt; save the snapshot from another member, or retry when the value is repaired",
                     failure);
         }
     }

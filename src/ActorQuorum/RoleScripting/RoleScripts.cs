@@ -138,7 +138,7 @@ internal sealed class RoleScripts
 
         if (skippedChanges > 0)
             _logger.LogWarning(
-                "{Node} changed its role {Count} more times while a script was running. Only the latest role counts",
+                "{Node} changed its role {Count} more times while a script was running. Scripts run only for the latest role",
                 _node, skippedChanges);
         return next;
     }

@@ -115,7 +115,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
             previous = id;
             var ttlSeconds = source.ReadNumber();
             if (ttlSeconds is < LeaseTable.MinTtlSeconds or > LeaseTable.MaxTtlSeconds)
-                throw source.Damaged($"a lease has a time to live of {ttlSeconds} seconds");
+                throw source.Damaged($"a lease has a TTL of {ttlSeconds} seconds");
             var remaining = _head.Format >= StateHead.FormatWithLeaseTimes ? source.ReadNumber() : 0;
             if (remaining > ttlSeconds * TimeSpan.MillisecondsPerSecond)
                 throw source.Damaged($"a lease of {ttlSeconds} seconds has {remaining} ms left");

@@ -126,7 +126,7 @@ internal sealed class SeedRun : IDisposable
     private void CheckConnections(List<int> earlierLines)
     {
         var lines = Cluster.Nodes.SelectMany((node, at) => node.Log.Skip(earlierLines[at])).ToList();
-        if (lines.Exists(line => line.Contains("restarts to load", StringComparison.Ordinal))) return;
+        if (lines.Exists(line => line.Contains("is restarting to load", StringComparison.Ordinal))) return;
         var loss = lines.Find(line => line.Contains("The connection to member", StringComparison.Ordinal));
         if (loss is not null) _violations.Add("a slow link keeps its connections", loss);
     }

@@ -77,11 +77,11 @@ wildcards() {
   configure n2 "$insecure" "$(member n1 10.0.0.1:7101 10.0.0.1:2391)" "$(member n2 0.0.0.0:7102 0.0.0.0:2392)"
   start n1
   start n2
-  await n1 'Other machines cannot dial 0.0.0.0:2391, so n1 advertises 10.0.0.1:2391'
+  await n1 'Other machines cannot connect to 0.0.0.0:2391, so n1 advertises 10.0.0.1:2391'
   await n1 server.listen
   put greeting hello
-  fails 'Other members cannot dial 0.0.0.0:7103' aq member add n3=0.0.0.0:7103 --timeout 30s
-  fails 'Other members cannot dial [::]:7102' aq member update n2 --peer '[::]:7102' --timeout 30s
+  fails 'Other members cannot connect to 0.0.0.0:7103' aq member add n3=0.0.0.0:7103 --timeout 30s
+  fails 'Other members cannot connect to [::]:7102' aq member update n2 --peer '[::]:7102' --timeout 30s
 
   change_members add n3=10.0.0.3:7103,0.0.0.0:2393 --learner
   eventually lists 127.0.0.1:2392 10.0.0.3:2393
@@ -101,7 +101,7 @@ wildcards() {
   sed -i s/0.0.0.0:7102/10.0.0.2:7202/ n2.conf
   start n2
   await n2 'aq member update n2 --peer 10.0.0.2:7202'
-  await n1 'Member n2 reports the peer address 10.0.0.2:7202, but this node dials 10.0.0.2:7102'
+  await n1 'Member n2 reports the peer address 10.0.0.2:7202, but this node connects to 10.0.0.2:7102'
   stop n1
   echo 'actorquorum.peers.dial = ["n2=10.0.0.2:7202", "n9=10.0.0.9:7101"]' >>n1.conf
   start n1

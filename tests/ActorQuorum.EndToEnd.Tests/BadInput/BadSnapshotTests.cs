@@ -120,7 +120,7 @@ public sealed partial class BadSnapshotTests : IDisposable
 
     private static void ShouldBeRefused(string file, string what) =>
         Should.Throw<SnapshotDamagedException>(() => SnapshotContent.ReadAndVerify(file), what)
-            .Message.ShouldContain($"{file} is damaged at offset ");
+            .Message.ShouldContain($"{file} is corrupt at offset ");
 
     private byte[] Write(string name)
     {

@@ -32,7 +32,7 @@ public sealed class StalledClientTests
                 await CallAsync(clients[^1], get, CallsEach);
             }
 
-            await node.Process!.WaitForOutputAsync("of unread data, and others needed the memory");
+            await node.Process!.WaitForOutputAsync("of unread data, and other connections needed the memory");
         }
         finally
         {

@@ -76,7 +76,7 @@ public sealed class StrictTlsClusterTests : IDisposable
         var check = await CliProcess.RunAsync("config", "check", "--strict", "-c", Configure(1));
 
         check.ExitCode.ShouldBe(2);
-        check.Errors.ShouldContain("which no authority in akka.remote.socket.tls.authority.path has signed");
+        check.Errors.ShouldContain("which no CA in akka.remote.socket.tls.authority.path has signed");
     }
 
     private string PathOf(string name) => Path.Combine(_folder.Path, name).Replace('\\', '/');

@@ -30,15 +30,15 @@ public sealed class DamagedValueTests
         n3.Start("--set", "limits.request-timeout=3s");
         await n3.WaitForStartupAsync();
         var get = await CliProcess.RunAsync("get", NumberedValues.Prefix, "--prefix", "--serializable", "--endpoints", n3.ClientAddress);
-        get.Errors.ShouldContain("values on this member's disk are damaged", customMessage: get.ToString());
+        get.Errors.ShouldContain("values on this member's disk are corrupt", customMessage: get.ToString());
         var save = await SaveAsync(cluster, n3, "damaged");
-        save.Errors.ShouldContain("has not caught up since its start", customMessage: save.ToString());
+        save.Errors.ShouldContain("has not caught up since it started", customMessage: save.ToString());
 
         await cluster.StartAsync();
         await values.VerifyAsync(n3);
         await Eventually.HoldsAsync(
             "the backup has no damaged value",
-            async () => !(save = await SaveAsync(cluster, n3, "after")).HasPrinted("again when the value is healed"), cluster.Describe);
+            async () => !(save = await SaveAsync(cluster, n3, "after")).HasPrinted("retry when the value is repaired"), cluster.Describe);
         save.ExitCode.ShouldBe(0, save.ToString());
         await n1.KillAsync();
         await n2.KillAsync();

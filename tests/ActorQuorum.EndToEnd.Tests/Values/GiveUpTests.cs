@@ -38,7 +38,7 @@ public sealed class GiveUpTests
         {
             await cluster.StartAsync();
             (await CliProcess.RunAsync(["get", "lost key", .. endpoint])).Errors.ShouldContain("aq give-up");
-            (await CliProcess.RunAsync(save)).Errors.ShouldContain("a value on this member's disk is damaged");
+            (await CliProcess.RunAsync(save)).Errors.ShouldContain("a value on this member's disk is corrupt");
             (await CliProcess.RunAsync(["give-up", .. endpoint])).Output.ShouldContain("lost lost%20key (revision 2, its current value)");
             (await CliProcess.RunAsync(["give-up", "kept", .. endpoint])).ExitCode.ShouldBe(1);
             (await CliProcess.RunAsync(["give-up", "lost%20key", .. endpoint])).Output.ShouldContain("deleted lost%20key");

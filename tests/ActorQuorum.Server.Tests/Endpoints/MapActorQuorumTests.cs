@@ -163,7 +163,7 @@ public sealed class MapActorQuorumTests
         var log = new RecordingLoggers();
         await using var program = await WebProgram.StartAsync(log: log);
         log.Lines.ShouldContain(line => line.StartsWith(
-            "Information: n1 reports the client address 127.0.0.1:2391, but this program is listening on http://",
+            "Information: n1 reports the client address 127.0.0.1:2391, but this application is listening on http://",
             StringComparison.Ordinal));
     }
 

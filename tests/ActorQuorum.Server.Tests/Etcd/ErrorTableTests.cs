@@ -27,7 +27,7 @@ public sealed class ErrorTableTests
         { QuorumError.TooManyMembers, 9, "actorquorum: the cluster already has the maximum number of members" },
         { QuorumError.UnknownProcessor, 12, "actorquorum: there is no processor with this name" },
         { QuorumError.ProcessorFailed, 10, "actorquorum: the processor failed, and its changes were discarded" },
-        { QuorumError.Refused, 3, "actorquorum: the request was refused" },
+        { QuorumError.Refused, 3, "actorquorum: the request was rejected" },
         { QuorumError.UpgradeNeeded, 9, "actorquorum: the request needs a higher feature level; upgrade all members" },
     };
 

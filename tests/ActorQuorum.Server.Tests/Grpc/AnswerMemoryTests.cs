@@ -193,7 +193,7 @@ public sealed class AnswerMemoryTests
     }
 
     [Theory]
-    [InlineData(false, 3, "actorquorum: the answer has 20000 bytes, but this member can convert only 9375 to JSON; use gRPC")]
+    [InlineData(false, 3, "actorquorum: the response has 20000 bytes, but this member can convert only 9375 to JSON; use gRPC")]
     [InlineData(
         true, 14,
         "actorquorum: the request took effect, but there is no memory for its answer (limits.client-memory); read the keys instead")]

@@ -27,7 +27,7 @@ public sealed class WithdrawalGateTests
         (refusal.Code, refusal.Message).ShouldBe((14, error));
         (await new QuorumStore(rig.Node).GetAsync("key")).ShouldBeNull();
         (await client.CallAsync(ServerRig.Status, new StatusRequest())).Code.ShouldBe(0);
-        (await client.CallAsync("/etcdserverpb.Maintenance/Snapshot", new SnapshotRequest())).Message!.ShouldContain("may be old");
+        (await client.CallAsync("/etcdserverpb.Maintenance/Snapshot", new SnapshotRequest())).Message!.ShouldContain("may be stale");
         (await client.CallAsync(ServerRig.MemberList, new MemberListRequest())).Code.ShouldBe(0);
         problems.Set(new(ProblemKind.DiskHung, "Hung.", "Wait."));
         (await client.CallAsync(ServerRig.MemberList, new MemberListRequest())).Code.ShouldBe(listCode);

@@ -41,7 +41,7 @@ public sealed class MonitorPagesTests
         (await rig.Json.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: the cluster has not accepted");
 
         (rig.Node.CanVote, rig.Node.Trouble) = (true, MemberTrouble.DiskHung);
-        (await rig.Json.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: The disk of n1 does not complete its writes");
+        (await rig.Json.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: The disk of n1 is not completing writes");
         (await rig.Json.GetAsync("/health")).ShouldBe(Unhealthy("MEMBER DiskHung"));
         (await rig.Json.PostAsync("/v3/maintenance/status", "{}")).Body.ShouldContain("Check that disk");
         (await rig.Json.GetAsync("/livez")).Body.ShouldBe("ok\n");

@@ -97,8 +97,8 @@ public sealed class ClientTlsTests
     public static TheoryData<string, string> BadCertificates => new()
     {
         { "none", "it has no certificate, but server.tls.client-certificates is required" },
-        { "foreign", "its certificate is not signed by an authority in server.tls.authority: CN=alice" },
-        { "self-signed", "its certificate is not signed by an authority in server.tls.authority: CN=alice" },
+        { "foreign", "its certificate is not signed by a CA in server.tls.authority: CN=alice" },
+        { "self-signed", "its certificate is not signed by a CA in server.tls.authority: CN=alice" },
         { "expired", "its certificate has expired or is not valid yet (valid from " },
     };
 
@@ -199,7 +199,7 @@ public sealed class ClientTlsTests
             (await GetServerSubjectAsync(rig)).ShouldBe("CN=n1-renewed");
         }
 
-        const string Expected = "Error: the certificate files for clients have changed, but cannot be used";
+        const string Expected = "Error: the TLS files of the client port have changed but cannot be loaded";
         rig.Log.Lines.Count(line => line.StartsWith(Expected, StringComparison.Ordinal)).ShouldBe(1);
     }
 

@@ -111,7 +111,7 @@ public sealed class FailingHandlerTests
             return Add(store, payload);
         };
 
-        _rig.Call(Cluster["n5"], "100").ShouldStartWith("two leaders were lost");
+        _rig.Call(Cluster["n5"], "100").ShouldStartWith("the leader failed twice");
 
         _rig.Call(Cluster["n5"], "1").ShouldBe("1");
         Cluster.Nodes.Count(node => node.IsRunning).ShouldBe(3);

@@ -143,7 +143,7 @@ public sealed class ProcessorUpgradeTests
         upgraded.Content["sum"].ShouldBe("5");
         Problems(upgraded).ShouldBe(["processor-changed"]);
         _rig.Call(_rig.Leader, "1").ShouldContain(upgraded.Name);
-        _rig.Call(upgraded, "1").ShouldStartWith("a handler gives other results");
+        _rig.Call(upgraded, "1").ShouldStartWith("a handler produces different results");
         foreach (var node in Cluster.Nodes.Where(node => node != upgraded)) Upgrade(node);
         _rig.Call(upgraded, "1").ShouldBe("15");
         Cluster.Nodes.SelectMany(Problems).ShouldBeEmpty();
@@ -177,7 +177,7 @@ public sealed class ProcessorUpgradeTests
 
         _rig.Handler = AddLeniently;
         Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer))
-            .Message.ShouldContain("upgrade with the previous handlers");
+            .Message.ShouldContain("upgrade with the previous processor handlers");
 
         _rig.Handler = former;
         foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Older;

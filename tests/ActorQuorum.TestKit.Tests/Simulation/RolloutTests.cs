@@ -74,7 +74,7 @@ public sealed class RolloutTests
 
         cluster.Restart(stoppedNode);
         cluster.RunUntil(() => !stoppedNode.IsRunning, "the member stops");
-        stoppedNode.Failure!.Message.ShouldContain("needs the processor 'new', which this program does not have");
+        stoppedNode.Failure!.Message.ShouldContain("needs the processor 'new', which this application does not have");
         cluster.Crash(stoppedNode, CrashMode.ProcessOnly);
         cluster.RunFor(s_heartbeatRoundTrip);
         Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue("the others are a majority");

@@ -19,7 +19,7 @@ public sealed class PriorityTests
         writes.AddRange(rig.RunWithWrites(former, seconds: 6));
         rig.NewLeaders.ShouldBe(["n1"]);
         writes.ShouldAllBe(write => write.IsEnded && write.Error == null);
-        rig.Log.Infos.ShouldContain($"{former} is handing over to n1, which has a higher election.priority (5 instead of 1) ");
+        rig.Log.Infos.ShouldContain($"{former} is transferring leadership to n1, which has a higher election.priority (5 instead of 1) ");
         rig.Log.Warnings.ShouldBeEmpty();
     }
 
@@ -68,7 +68,7 @@ public sealed class PriorityTests
         rig.Run(40);
         rig.Attempts.ShouldBe(3);
         rig.NewLeaders.ShouldBeEmpty();
-        rig.Log.Warnings[^1].ShouldContain("It must be healthy for 24 s before the next attempt");
+        rig.Log.Warnings[^1].ShouldContain("and must be healthy for 24 s before the next attempt");
 
         rig.Cluster.Heal();
         rig.RunUntilLeads("n1", 15);

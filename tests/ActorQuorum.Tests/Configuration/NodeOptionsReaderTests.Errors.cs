@@ -76,7 +76,7 @@ public sealed partial class NodeOptionsReaderTests
         "server.tls.client-certificates has no effect without a certificate: set server.tls.certificate.")]
     [InlineData(
         "server.tls { certificate = a.crt, client-certificates = required }",
-        "server.tls.client-certificates requires a certificate authority: set server.tls.authority.")]
+        "server.tls.client-certificates requires a CA certificate: set server.tls.authority.")]
     [InlineData("server.tls.allow-plain = true", "server.tls.allow-plain has no effect without a certificate: set server.tls.certificate.")]
     [InlineData(
         "server.tls { certificate = a.crt, client-certificates = required, authority = ca.crt, allow-plain = true }",

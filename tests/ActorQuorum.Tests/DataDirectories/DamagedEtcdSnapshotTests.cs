@@ -18,7 +18,7 @@ public sealed class DamagedEtcdSnapshotTests
         ["it has no bucket \"auth\""] = etcd => etcd.Bolt.Buckets.Remove("auth"),
         ["a setting of authentication"] = etcd => etcd.Remove("auth", Utf8("authEnabled")).Set("auth", "authEnablee", [1]),
         ["the user root does not exist"] = etcd => etcd.Remove("authUsers", Utf8("root")),
-        ["a lease has a wrong id"] = etcd => etcd.Set("lease", Number(8), etcd.Bolt.Buckets["lease"][0].Value),
+        ["a lease has an invalid ID"] = etcd => etcd.Set("lease", Number(8), etcd.Bolt.Buckets["lease"][0].Value),
         ["more than 32 levels"] = etcd => etcd.Bolt.ExtraDepth = BoltFile.MaxDepth,
     };
 

@@ -78,7 +78,7 @@ public sealed class MistakenDirectoryTests : IDisposable
         await using (var node = await QuorumNode.StartAsync(founder, NullLoggerFactory.Instance))
             await node.Store.PutAsync("k", "v").InTime();
         Should.Throw<DataDirectoryException>(() => OwnIdentity.Find(_files, founder with { Join = join }))
-            .Message.ShouldContain("belongs to a founder of a cluster, but the node was asked to join cluster 7 as member");
+            .Message.ShouldContain("belongs to an initial member, but the node was asked to join cluster 7 as member");
         _files.List(founder.DataDirectory).ShouldNotContain(JoinFile.Name);
     }
 

@@ -38,7 +38,7 @@ public sealed class DamagedSnapshotTests
         {
             var target = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [Backup] = damaged });
             var refusal = Should.Throw<SnapshotDamagedException>(() => Restore(target), description);
-            refusal.Message.ShouldStartWith($"The snapshot {Backup} is damaged at offset {refusal.Offset}: ");
+            refusal.Message.ShouldStartWith($"The snapshot {Backup} is corrupt at offset {refusal.Offset}: ");
             refusal.Offset.ShouldBeInRange(0, disk.Bytes(Backup).Length);
             target.Image().Keys.ShouldBe([Backup], description);
         });
@@ -71,8 +71,8 @@ public sealed class DamagedSnapshotTests
             storage.Durable.Entries.Count.ShouldBe(9, description);
             SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(new KeyValueStore()), "no data of the snapshot was used");
             machine.Revision.ShouldBe(new KeyValueStore().Revision, description);
-            storage.Notes.ShouldContain(note => note.Contains($"{s_newest} is damaged at offset", StringComparison.Ordinal), description);
-            storage.Notes.ShouldContain(note => note.Contains("Skipped a damaged snapshot", StringComparison.Ordinal), description);
+            storage.Notes.ShouldContain(note => note.Contains($"{s_newest} is corrupt at offset", StringComparison.Ordinal), description);
+            storage.Notes.ShouldContain(note => note.Contains("Skipped a corrupt snapshot", StringComparison.Ordinal), description);
             storage.Log.Dispose();
         }, withHash: false);
     }

@@ -203,7 +203,7 @@ public sealed class ProcessorAvailabilityTests
         BeginWithAnswers();
         ReportProcessors(Three, "a");
         _logger.Warnings.ShouldHaveSingleItem().TrimEnd().ShouldBe(
-            "n3 is running a build without the processors b. The leader n1 will refuse commands for them while that member is connected");
+            "n3 is running a build without the processors b. The leader n1 will reject commands for them while that member is connected");
     }
 
     private ProcessorAvailability CreateAvailability(params string[] processors) =>

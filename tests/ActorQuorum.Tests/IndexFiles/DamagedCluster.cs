@@ -57,8 +57,8 @@ internal sealed class DamagedCluster
     public TimeSpan ReplyDelay { get; set; }
 
     /// <summary>The size of the keys and values that all repairs have received.</summary>
-    public long RepairBytes => Logger.Infos.Where(line => line.Contains("has rewritten a damaged index", StringComparison.Ordinal))
-        .Sum(line => long.Parse(line.Split(", with ")[1].Split(' ')[0], CultureInfo.InvariantCulture));
+    public long RepairBytes => Logger.Infos.Where(line => line.Contains("has repaired a corrupt index", StringComparison.Ordinal))
+        .Sum(line => long.Parse(line.Split(" file with ")[1].Split(' ')[0], CultureInfo.InvariantCulture));
 
     public static string GetKey(int number) => $"k{number:D3}";
 

@@ -159,7 +159,7 @@ public sealed class IndexUpkeepTests
         {
             var put = _cluster.Put(_leader, $"k{i}", new('v', 100));
             _cluster.RunUntil(() => put.IsEnded, "the put has ended");
-            if (put.Message is { } refusal) refusal.ShouldContain("the leader slows writes");
+            if (put.Message is { } refusal) refusal.ShouldContain("the leader is throttling writes");
             mostLayers = Math.Max(mostLayers, GetRuns(_leader).All.Length);
         }
 

@@ -55,7 +55,7 @@ public sealed class PersistenceQuotaTests
         stored.ShouldBeInRange(22, 28);
         leader.Alarms.ShouldBeEmpty();
         Put("akka-persistence/p/new").ShouldBe(QuorumError.NoSpace);
-        FindProblem()!.Description.ShouldContain($"the room on the disk of {smallest.Name} above");
+        FindProblem()!.Description.ShouldContain($"the space on the disk of {smallest.Name} above");
         for (var i = 0; i < 5; i++) Run(_cluster.Delete(leader, $"akka-persistence/p/{i}")).ShouldBeNull();
         Put("akka-persistence/p/new").ShouldBeNull();
     }

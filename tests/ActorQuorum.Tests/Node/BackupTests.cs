@@ -120,7 +120,7 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
         File.Move(backup, elsewhere);
         await _rig.TickUntilAsync(() => _rig.Problem is not null);
 
-        _rig.Problem!.Description.ShouldContain("are gone");
+        _rig.Problem!.Description.ShouldContain("are missing");
         File.Move(elsewhere, backup);
         await _rig.TickUntilAsync(() => _rig.Problem is null);
     }

@@ -52,7 +52,7 @@ public sealed class CertificateProblemTests : IDisposable
 
     [Theory]
     [InlineData(false, "127.0.0.9", "is not valid for 127.0.0.1")]
-    [InlineData(true, "127.0.0.1", "is no member's certificate")]
+    [InlineData(true, "127.0.0.1", "is not a member certificate")]
     public async Task A_certificate_that_other_members_would_refuse_is_a_problem(bool isForeign, string host, string reason)
     {
         Open();
@@ -93,7 +93,7 @@ public sealed class CertificateProblemTests : IDisposable
         WriteList(_namesake);
         await CheckAsync();
 
-        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("which no authority");
+        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("which no CA");
         _port.Loaded.JudgeMember(member, null).Refusal.ShouldNotBeNull().ShouldContain("revoked");
     }
 
@@ -108,7 +108,7 @@ public sealed class CertificateProblemTests : IDisposable
 
         Open();
 
-        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("which no authority");
+        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("which no CA");
         _port.Loaded.JudgeMember(member, null).Refusal.ShouldBeNull();
     }
 

@@ -42,7 +42,7 @@ public sealed class HarmlessBackupTests : IAsyncLifetime, IDisposable
 
         await _rig.TickUntilAsync(() => backups.FailureCount > 1);
         _rig.Held.ShouldBeNull();
-        _rig.Problem!.Description.ShouldContain("has not answered");
+        _rig.Problem!.Description.ShouldContain("has not responded");
         _diskAnswers.SetResult();
         await _rig.TickUntilAsync(() => _rig.Problem is null);
         _rig.Files.ShouldHaveSingleItem().ShouldEndWith(".snap");

@@ -165,7 +165,7 @@ public class MessageEncodingTests
     [Fact]
     public void A_view_with_invalid_members_is_refused()
     {
-        Refused("IN", new Wire.Introduction { View = { new Wire.Member() } }).ShouldContain("without an id");
+        Refused("IN", new Wire.Introduction { View = { new Wire.Member() } }).ShouldContain("without an ID");
         Refused("IN", new Wire.Introduction { View = { new Wire.Member { Id = 1 }, new Wire.Member { Id = 1 } } })
             .ShouldContain("duplicate member");
         var many = Enumerable.Range(1, MessageEncoding.MemberLimit + 1).Select(i => new Wire.Member { Id = (ulong)i });

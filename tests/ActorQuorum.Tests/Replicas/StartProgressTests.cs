@@ -32,7 +32,7 @@ public sealed class StartProgressTests : IDisposable
 
         Update(seconds: 1, applied: 1500).ShouldBeNull();
         _progress.HasStarted.ShouldBeTrue();
-        _log.Lines.Last().ShouldEndWith("n1 has started, and serves reads");
+        _log.Lines.Last().ShouldEndWith("n1 has started and is serving reads");
     }
 
     [Fact]

@@ -110,7 +110,7 @@ public sealed class RequestOutboxTests
         var lost = _peers.Take().Select(sent => sent.Message).OfType<ForwardReply>().Single(reply => reply.Result is null);
         (lost.Error, lost.Detail).ShouldBe((
             QuorumError.OutcomeUnknown,
-            "the command was applied, but the leader's answer of 4194304 bytes was dropped because limits.client-memory is exhausted; "
+            "the command was applied, but the leader's response of 4194304 bytes was dropped because limits.client-memory is exhausted; "
             + "read the data again, or ask for less data"));
 
         _peers.IsFull = true;

@@ -102,7 +102,8 @@ public sealed class SourceTests : IDisposable
 
     [Theory]
     [InlineData("ACTORQUORUM__ELECTION__TIMOUT=1s", "variable ACTORQUORUM__ELECTION__TIMOUT: unknown key", "'election.timeout'")]
-    [InlineData("ACTORQUORUM__NODE__DATA_DIR=\"/q\"", "variable ACTORQUORUM__NODE__DATA_DIR: node.data-dir", "none in a variable")]
+    [InlineData("ACTORQUORUM__NODE__DATA_DIR=\"/q\"", "variable ACTORQUORUM__NODE__DATA_DIR: node.data-dir",
+        "no quotes in an environment variable")]
     [InlineData("ACTORQUORUM__SERVER__TLS__CERTIFICATE=-----BEGIN X-----\nabc", "variable ACTORQUORUM__SERVER", "not its content")]
     [InlineData("ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__ENABLE=on", "variable ACTORQUORUM__AKKA", "tls.enabled'")]
     public void An_error_names_the_variable(string variable, string start, string advice)

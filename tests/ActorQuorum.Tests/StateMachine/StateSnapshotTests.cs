@@ -146,7 +146,7 @@ public sealed class StateSnapshotTests
     [InlineData("2 5 0 0 2 97 2 0 0 1 7 0 0 0 0 0 0 0 0 0 0 0", "a version of revision 2")]
     [InlineData("2 5 0 1 2 97 2 2 1 1 7 0 0 0 0 0 0 0 0 0 0 0", "a key has a lease that does not exist")]
     [InlineData("2 5 0 0 0 1 7 0 0 0 0 0 0 0 5 1 7 0 0 0 0 0 0 0 5 0", "its leases are not in ascending order")]
-    [InlineData("2 5 0 0 0 1 7 0 0 0 0 0 0 0 1 0", "a time to live of 1 seconds")]
+    [InlineData("2 5 0 0 0 1 7 0 0 0 0 0 0 0 1 0", "a TTL of 1 seconds")]
     public void An_invalid_state_is_refused(string bytes, string reason)
     {
         var stream = new StateStream([.. bytes.Split(' ').Select(byte.Parse)]);

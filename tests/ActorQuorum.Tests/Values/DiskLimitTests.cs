@@ -39,10 +39,10 @@ public sealed class DiskLimitTests
 
         puts.Count(put => put.Error is null).ShouldBeInRange(15, 22);
         puts[^1].Error.ShouldBe(QuorumError.NoSpace);
-        puts[^1].Message!.ShouldContain($"the disk of {_follower.Name} has room for");
+        puts[^1].Message!.ShouldContain($"the disk of {_follower.Name} can hold only");
         puts[^1].Message!.ShouldEndWith("delete keys and compact, or enlarge that disk, or remove that member, which is down");
         _cluster.RunFor(TimeSpan.FromSeconds(2));
-        _leader.Actors!.View.Problems.Find(ProblemKind.NoSpace)!.Description.ShouldContain($"its room on the disk of {_follower.Name}");
+        _leader.Actors!.View.Problems.Find(ProblemKind.NoSpace)!.Description.ShouldContain($"to it on the disk of {_follower.Name}");
         _cluster.Restart(_follower);
         _cluster.RunUntilConverged();
         _cluster.RunUntil(() => Find(ProblemKind.DiskNearlyFull) is not null, "the member warns");

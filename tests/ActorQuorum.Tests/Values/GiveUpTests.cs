@@ -81,7 +81,7 @@ public sealed class GiveUpTests
         foreach (var name in s_names[..2]) await cluster.StartAsync(name);
         await cluster.WaitUntilBlockedAsync(s_names[..2]);
 
-        (await Should.ThrowAsync<QuorumException>(() => GiveUpAsync(cluster["n1"], "a"))).Message.ShouldContain("n3 did not answer");
+        (await Should.ThrowAsync<QuorumException>(() => GiveUpAsync(cluster["n1"], "a"))).Message.ShouldContain("n3 did not respond");
         await cluster["n1"].LostKeys.GiveUpAsync(null, ignoresAbsent: true, default).InTime();
         await cluster.StartAsync("n3");
 
@@ -154,7 +154,7 @@ public sealed class GiveUpTests
         (await store.GetAsync("before").InTime())!.ModRevision.ShouldBe(before);
         (await store.GetAsync("after").InTime())!.ModRevision.ShouldBe(after);
         (await cluster.GetAsync("n1", "a"), await cluster.GetAsync("n1", "needed")).ShouldBe((null, null));
-        cluster.Loggers.Has("has refused the write in entry").ShouldBeTrue();
+        cluster.Loggers.Has("has rejected the write in entry").ShouldBeTrue();
         await cluster.ExportAsync("n1");
     }
 

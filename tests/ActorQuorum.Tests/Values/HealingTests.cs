@@ -14,7 +14,7 @@ public sealed class HealingTests(HealingTests.SharedCluster shared) : IClassFixt
     {
         var value = await PutAndDamageAsync($"read {length}", length, "n1");
         (await _cluster.GetAsync("n1", $"read {length}") == value).ShouldBeTrue();
-        _cluster.Loggers.Has("n1 has a damaged value in").ShouldBeTrue();
+        _cluster.Loggers.Has("n1 has a corrupt value in").ShouldBeTrue();
     }
 
     [FactThat(Needs.UnprotectedFiles)]

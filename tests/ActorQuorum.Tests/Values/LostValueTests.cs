@@ -44,7 +44,7 @@ public sealed class LostValueTests
         var read = await node.QueryAsync(StoredText.Get("a"), Consistency.Linearizable).InTime();
         var write = await node.ProposeAsync(StoredText.CompareAndSet("a", value, "swapped")).InTime();
         new[] { read, write }.ShouldAllBe(result => result == Refusal.ValueLost.At(2));
-        cluster.Loggers.Has("No member has supplied the damaged value of key a, revision 2").ShouldBeTrue();
+        cluster.Loggers.Has("No member has supplied an intact copy of the corrupt value of key a, revision 2").ShouldBeTrue();
 
         // Without a snapshot, replaying the log would restore the value, and then apply the write that was refused.
         cluster.HasSnapshot("n1", node.Status.AppliedIndex).ShouldBeTrue();

@@ -29,7 +29,7 @@ public sealed class SnapshotInstallTests
         member.Status.ValueFilesSizeBytes.ShouldBeLessThan(150_000);
         (await cluster.GetAsync(name, "kept")).ShouldBe(kept);
         (await cluster.GetAsync(name, "added9")).ShouldBe(ValueRig.Text("9"));
-        cluster.Loggers.Has("restarts to load it").ShouldBe(lacksMemory);
+        cluster.Loggers.Has("is restarting to load the snapshot").ShouldBe(lacksMemory);
 
         NodeOptions Change(NodeOptions options) => options with
         {

@@ -25,7 +25,7 @@ public sealed class SpaceProblemTests
         cluster.Put(leader, key, "");
 
         cluster.RunUntil(() => Find(cluster["n3"]) is not null, "the member reports it");
-        Find(cluster["n3"])!.Description.ShouldBe($"The cluster refuses puts, because the store on n3 has reached {setting}.");
+        Find(cluster["n3"])!.Description.ShouldBe($"The cluster rejects puts, because the store on n3 has reached {setting}.");
         cluster.Nodes.Count(node => Find(node) is not null).ShouldBe(1);
     }
 

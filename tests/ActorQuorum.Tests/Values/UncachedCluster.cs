@@ -48,7 +48,7 @@ internal sealed class UncachedCluster(int count) : IAsyncDisposable
     public NodeProblem? FindProblem(string name) => this[name].Problems.Find(ProblemKind.LostValues);
 
     public Task WaitUntilBlockedAsync(string[] names) => Eventually.ShouldBeAsync(
-        () => names.All(name => FindProblem(name)?.Description.Contains("applies no more", StringComparison.Ordinal) == true),
+        () => names.All(name => FindProblem(name)?.Description.Contains("stopped applying", StringComparison.Ordinal) == true),
         "the members report that they are blocked");
 
     /// <summary>Makes a member take a snapshot.</summary>

@@ -40,7 +40,7 @@ public sealed class ValueExchangeTests
     public void Wrong_bytes_are_rejected_and_the_value_is_asked_for_again_later(int length)
     {
         _actor.Receive(new ValueReply(AskForDamagedValue().Number, [new(new byte[length], IsCompacted: false)]));
-        _actor.Log.Errors.ShouldHaveSingleItem().ShouldContain("damaged value of key a, revision 2");
+        _actor.Log.Errors.ShouldHaveSingleItem().ShouldContain("corrupt value of key a, revision 2");
         (_rig.FileBytes, _rig.Values.Damaged.Totals.Healed).ShouldBe((1000, 0));
 
         _actor.Run(TimeSpan.FromSeconds(10.5));

@@ -39,7 +39,7 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
         var added = new List<ClusterMember>();
         foreach (var newcomer in newcomers)
         {
-            if (newcomer.Id.IsNone) return Refuse(MembershipRefusal.Malformed, "a member's id cannot be zero");
+            if (newcomer.Id.IsNone) return Refuse(MembershipRefusal.Malformed, "a member's ID cannot be zero");
             if (!newcomer.Contact.IsWithinBounds) return TooLong();
             foreach (var member in current.Members.Concat(added))
             {
@@ -94,7 +94,7 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
 
     private static MembershipPlan Accept(Membership next) => new(next, default, "");
 
-    private static MembershipPlan NoSuchMember(MemberId id) => Refuse(MembershipRefusal.NoSuchMember, $"no member has the id {id}");
+    private static MembershipPlan NoSuchMember(MemberId id) => Refuse(MembershipRefusal.NoSuchMember, $"no member has the ID {id}");
 
     private static MembershipPlan TooLong() =>
         Refuse(MembershipRefusal.Malformed, $"a member's name and addresses can have at most {MemberContact.MaxTextBytes} bytes each");

@@ -8,7 +8,7 @@ import {memberName} from './members.js';
 export function handOver(member, leader, isHere, leaderUrl) {
   const name = memberName(member);
   if (!isHere) {
-    const text = `Only the leader can hand over its leadership. Open ${memberName(leader)}'s page, and try again there.`;
+    const text = `Only the leader can transfer its leadership. Open ${memberName(leader)}'s page, and try again there.`;
     return confirm(`Make ${name} the leader?`, text, {
       label: leaderUrl ? `Open ${memberName(leader)}'s page` : 'Close',
       run: () => leaderUrl && location.assign(leaderUrl),
@@ -16,13 +16,13 @@ export function handOver(member, leader, isHere, leaderUrl) {
   }
 
   return confirm(`Make ${name} the leader?`, 'Clients wait for a moment while the leadership changes.', {
-    label: 'Hand over',
+    label: 'Transfer leadership',
     run: () => administrate('v3/maintenance/transfer-leadership', {targetID: member.id}),
   });
 }
 
 export function removeMember(member) {
-  return confirm(`Remove ${memberName(member)} from the cluster?`, 'Its process keeps running, but refuses requests. Stop it afterwards.', {
+  return confirm(`Remove ${memberName(member)} from the cluster?`, 'Its process keeps running, but rejects requests. Stop it afterwards.', {
     label: 'Remove',
     danger: true,
     run: () => administrate('v3/cluster/member/remove', {ID: member.id}),

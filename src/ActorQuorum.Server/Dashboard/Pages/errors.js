@@ -3,7 +3,7 @@ import {unauthenticated, userMissing} from './api.js';
 
 const texts = {
   'no leader': 'The cluster has no leader, because too few members can reach each other. Nothing was changed.',
-  'request timed out': 'The cluster did not answer in time.',
+  'request timed out': 'The cluster did not respond in time.',
   'request timed out, possibly due to previous leader failure':
     'The request timed out. The change may still take effect, so check the result before you try again.',
   'user name is empty': 'Log in to see this.',

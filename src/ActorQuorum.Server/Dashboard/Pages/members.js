@@ -86,7 +86,7 @@ function renderRow(member, overview, change) {
     member.answers
       ? describe(member, overview).map((text, i) => element('td', {class: 'number', 'data-label': columns[i]}, text))
       : element('td', {colspan: columns.length, class: 'muted'},
-        member.silent_ms ? `no answer for ${duration(member.silent_ms)}` : 'no answer'),
+        member.silent_ms ? `no response for ${duration(member.silent_ms)}` : 'no response'),
     element('td', {class: 'buttons'},
       member.role === 'follower' && overview.leader &&
         element('button', {'data-action': 'lead', 'data-id': member.id, ...change}, 'Make leader'),

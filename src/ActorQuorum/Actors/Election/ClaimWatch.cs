@@ -15,8 +15,8 @@ namespace ActorQuorum.Actors.Election;
 /// </summary>
 internal sealed class ClaimWatch(ActorHost context, Replica node, RaftCore core)
 {
-    private const string Remedy = "Stop the nodes of that cluster if it is obsolete. Otherwise remove this member there, "
-        + "or correct its address (docs/operate/recovery.md).";
+    private const string Remedy = "If the other cluster is obsolete, stop its nodes. "
+        + "Otherwise remove this member from that cluster, or correct the member's address there (docs/reference/recovery.md).";
 
     /// <summary>After this time, a forgotten machine that returns is more likely than an accident that nobody has noticed.</summary>
     private static readonly TimeSpan s_probation = TimeSpan.FromHours(1);
@@ -54,7 +54,7 @@ internal sealed class ClaimWatch(ActorHost context, Replica node, RaftCore core)
     private void OnClaim(RaftMessage claim, string sender)
     {
         if (IsFoundedByAccident(claim)) throw Stop(sender);
-        var description = $"Another cluster, that of {sender}, counts {node.Name} as a member.";
+        var description = $"{sender} belongs to another cluster, which counts {node.Name} as a member.";
 
         // This node would wait for ever, and answer serializable reads from an empty store. Its directory can still join.
         if (claim is Heartbeat && !core.UnknownFounders.IsEmpty && !node.Storage.IsRebuilt && context.Now >= _introducedAt)
@@ -86,7 +86,7 @@ internal sealed class ClaimWatch(ActorHost context, Replica node, RaftCore core)
     /// <summary>The note is written on the actor's thread, so that it exists before the process can end.</summary>
     private DataDirectoryException Stop(string sender)
     {
-        var text = $"{node.Name} started without data and founded a new cluster, but the cluster of {sender} counts it as a member.";
+        var text = $"{node.Name} started without data and bootstrapped a new cluster, but the cluster of {sender} counts it as a member.";
         return node.Storage.Claim?.Write(text) ?? new($"{text} Start it {ClaimNote.JoinAdvice}.");
     }
 }

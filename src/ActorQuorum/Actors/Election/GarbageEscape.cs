@@ -62,7 +62,9 @@ internal sealed class GarbageEscape(Replica node)
     private void Ask(Attempt attempt, MemberId leader, TimeSpan now)
     {
         if (attempt.AskPause == s_firstAskPause)
-            node.StorageLogger.LogWarning("{Node} has no room to free its garbage, so it asks the leader for a snapshot.", node.Name);
+            node.StorageLogger.LogWarning(
+                "{Node} has too little free disk space to reclaim obsolete data, so it is requesting a snapshot from the leader.",
+                node.Name);
         node.Peers.Send(leader, new SnapshotWanted(attempt.LastIndex + 1));
         attempt.AskAt = now + attempt.AskPause;
         if (attempt.AskPause < s_pause) attempt.AskPause *= 2;

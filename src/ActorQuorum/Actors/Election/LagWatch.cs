@@ -52,7 +52,7 @@ internal sealed class LagWatch(Replica node)
 
     private void Report(ProblemKind kind, string? description)
     {
-        const string Remedy = "If the number does not fall, check that member's log, disk, CPU and network, or write less.";
+        const string Remedy = "If the lag does not shrink, check that member's log, disk, CPU and network, or reduce the write load.";
         node.View.Problems.Show(kind, description, Remedy);
     }
 }

@@ -58,8 +58,8 @@ internal sealed class LogRoom(ActorHost context, Replica node)
         if (now >= _askAt && append.CommitIndex > lastIndex) AskForSnapshot(append.CommitIndex, now);
         if (node.View.Problems.Find(ProblemKind.CannotCatchUp) is not null) return false;
         node.View.Problems.Set(new(
-            ProblemKind.CannotCatchUp, $"{node.Name} is behind, because its disk has no room for more entries of the log.",
-            "Free space on its disk, enlarge the disk, or delete keys and compact. The member then catches up by itself."));
+            ProblemKind.CannotCatchUp, $"{node.Name} is behind, because its disk has no free space for more log entries.",
+            "Free up space on its disk, enlarge the disk, or delete keys and compact. The member then catches up automatically."));
         return false;
     }
 

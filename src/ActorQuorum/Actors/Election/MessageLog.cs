@@ -46,7 +46,7 @@ internal sealed class MessageLog(ILogger logger, string self, Func<MemberId, str
     {
         RequestVote m =>
             $"{(m.IsPreVote ? "pre-vote" : "vote")} requested, term {m.Term}, log ends at {m.LastLogIndex} of term {m.LastLogTerm}",
-        RequestVoteReply m => $"{(m.IsPreVote ? "pre-vote" : "vote")} {(m.IsGranted ? "granted" : "refused")}, term {m.Term}",
+        RequestVoteReply m => $"{(m.IsPreVote ? "pre-vote" : "vote")} {(m.IsGranted ? "granted" : "rejected")}, term {m.Term}",
         AppendEntries { Entries.IsEmpty: true } m =>
             $"append nothing after {m.PreviousIndex} of term {m.PreviousTerm}, "
             + $"commit {m.CommitIndex}, term {m.Term}; resets the deadline",
@@ -54,7 +54,7 @@ internal sealed class MessageLog(ILogger logger, string self, Func<MemberId, str
             $"append {m.PreviousIndex + 1}..{m.PreviousIndex + m.Entries.Length} after term {m.PreviousTerm}, "
             + $"commit {m.CommitIndex}, term {m.Term}; resets the deadline",
         AppendEntriesReply { IsSuccess: true } m => $"holds up to {m.MatchIndex}, term {m.Term}",
-        AppendEntriesReply m => $"refuses after {m.MatchIndex}, may agree at {m.HintIndex} of term {m.HintTerm}, term {m.Term}",
+        AppendEntriesReply m => $"rejects after {m.MatchIndex}, may match at {m.HintIndex} of term {m.HintTerm}, term {m.Term}",
         TimeoutNow m => $"campaign now, term {m.Term}",
         Introduction m => $"introduction, {m.Phase}, incarnation {m.Incarnation:x}",
         _ => message.GetType().Name,

@@ -58,7 +58,7 @@ internal sealed class PriorityHandOver(Replica node, RaftCore core)
         var isChangingMembers = core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex;
         if (_attempt is not null || isChangingMembers || Choose(_watch, now) is not { } successor) return null;
         node.ElectionLogger.LogInformation(
-            "{Node} is handing over to {Successor}, which has a higher election.priority ({Higher} instead of {Priority})",
+            "{Node} is transferring leadership to {Successor}, which has a higher election.priority ({Higher} instead of {Priority})",
             node.Name, node.NameOf(successor.Id), successor.Priority, _options.Priority);
         _attempt = (successor.Id, now + _options.Timeout * AttemptTimeouts);
         return new(successor.Id);
@@ -101,7 +101,7 @@ internal sealed class PriorityHandOver(Replica node, RaftCore core)
         _backoff.RecordFailure(successor, now);
         _watch?.Reset(successor);
         node.ElectionLogger.LogWarning(
-            "{Successor} did not take over from {Node}. It must be healthy for {Seconds:0.#} s before the next attempt. "
+            "{Successor} did not take over the leadership from {Node}, and must be healthy for {Seconds:0.#} s before the next attempt. "
             + "Check its disk and network, or lower its election.priority",
             node.NameOf(successor), node.Name, GetWait(_backoff.CountFailures(successor, now)).TotalSeconds);
     }

@@ -55,9 +55,10 @@ internal sealed class TroubleWatch(Replica node)
         }
         else if (core.Membership.Members.Length > 1 && node.View.Problems.Find(ProblemKind.CopiedDirectory) is null)
         {
-            var description = $"The data directory of {node.Name} is a copy, and may lack acknowledged writes until it has caught up.";
-            var remedy = "If no leader is elected, start all voters. "
-                + $"If that fails, and this is the member's newest data, delete {stamp.Path} and restart it.";
+            var description =
+                $"The data directory of {node.Name} is a copy, and may be missing acknowledged writes until the member has caught up.";
+            var remedy = "If no leader is elected, start all voters. If that fails, and this copy has the member's newest data, "
+                + $"delete {stamp.Path} and restart the member.";
             node.View.Problems.Set(new(ProblemKind.CopiedDirectory, description, remedy));
         }
     }
@@ -93,6 +94,6 @@ internal sealed class TroubleWatch(Replica node)
 
         node.View.Problems.Show(
             ProblemKind.SlowDisk, description,
-            "Check that disk. The member leaves the work to the others until its writes are fast again.");
+            "Check that disk. The other members take over this member's work until its writes are fast again.");
     }
 }

@@ -15,7 +15,7 @@ namespace ActorQuorum.Actors.Indexes;
 /// </summary>
 internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values, IndexRepairer repairer)
 {
-    private const string Recovery = "Restore a backup, or save the readable keys with `aq recover` (docs/operate/recovery.md).";
+    private const string Recovery = "Restore a backup, or save the readable keys with `aq recover` (docs/operate/corruption.md).";
 
     /// <summary>How often a damaged file is read again, because the cause may have gone.</summary>
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(5);
@@ -32,7 +32,7 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
     private int _handOvers;
     private bool _isBusy;
 
-    private string Description => $"The key index of {node.Name} is damaged. Requests that need the damaged part fail.";
+    private string Description => $"The key index of {node.Name} is corrupt. Requests that need the corrupt part fail.";
 
     public void Continue(bool isReceivingSnapshot)
     {
@@ -91,11 +91,11 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
     /// <summary>It promises no repair, because the other members may have lost the same keys.</summary>
     private string GetRemedy()
     {
-        if (!repairer.HasGivenUp) return "It is trying to repair the index. Check the disk.";
-        if (node.View.Members.Count == 1) return $"It is the only member, so nothing can repair the index. {Recovery}";
+        if (!repairer.HasGivenUp) return "The member is trying to repair the index. Check the disk.";
+        if (node.View.Members.Count == 1) return $"The cluster has no other member from which to repair the index. {Recovery}";
         return repairer.HasIntactPeer
-            ? "No member has supplied the damaged keys yet. Start any member that is down, and check the disk."
-            : $"All members have a damaged index, and none can supply the damaged keys. {Recovery}";
+            ? "No member has supplied an intact copy of the affected keys yet. Start any member that is down, and check the disk."
+            : $"The index is corrupt on all members, so no member can supply the affected keys. {Recovery}";
     }
 
     private void Log(ValueFile? damaged, string? remedy)
@@ -107,8 +107,8 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
         }
 
         node.StorageLogger.LogError(
-            "The key index of {Node} is damaged: {Path} {Cause}. {Remedy}",
+            "The key index of {Node} is corrupt: {Path} {Cause}. {Remedy}",
             node.Name, values.Files.GetPath(damaged.Number),
-            damaged.IsBeyondHealing ? "refers to too many damaged values" : "is missing, or does not have the expected bytes", remedy);
+            damaged.IsBeyondHealing ? "refers to too many corrupt values" : "is missing, or does not have the expected bytes", remedy);
     }
 }

@@ -171,7 +171,7 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
             context.Storage.Tell(IndexAdvanced.Instance);
             context.Storage.Tell(FilesReplaced.Instance);
             node.StorageLogger.LogInformation(
-                "{Node} has rewritten a damaged index file, with {Bytes} bytes from other members.", node.Name, repair.ReceivedBytes);
+                "{Node} has repaired a corrupt index file with {Bytes} bytes from other members.", node.Name, repair.ReceivedBytes);
         });
     }
 

@@ -110,6 +110,6 @@ internal sealed class BareReplayCheck(Replica node, ProcessorProblems? problems)
 }
 
 internal sealed class HandlerChangedException(long index, long revision, string directory) : Exception(
-    $"replaying the log would lose conditional writes: entry {index} expects revision {revision}, which its key no longer gets; "
-    + "upgrade with the previous handlers of the processors, and change them afterwards. "
-    + $"If they have not changed, create the empty file {Path.Combine(directory, BareReplayCheck.ConfirmationFile)}");
+    $"replaying the log would lose conditional writes: entry {index} expects revision {revision}, "
+    + "but the replay gives its key a different revision; upgrade with the previous processor handlers, and change the handlers "
+    + $"afterwards. If the handlers have not changed, create the empty file {Path.Combine(directory, BareReplayCheck.ConfirmationFile)}");

@@ -13,28 +13,33 @@ internal sealed class ProcessorProblems(ActorHost context, Replica node)
 
     public void OnDiffers(string processor) => ReportForAWhile(new(
         ProblemKind.ProcessorDiffers,
-        $"The processor '{processor}' gives another outcome on {node.Name} than on the leader. All members store the leader's outcome.",
-        "This is normal while a change is rolled out. Otherwise compare the builds, and let the handler use only its arguments."));
+        $"The processor '{processor}' produced a different outcome on {node.Name} than on the leader. "
+        + "All members store the leader's outcome.",
+        "This is normal during the rollout of a changed handler. Otherwise compare the builds, and make the handler deterministic: "
+        + "it must use only its arguments."));
 
     public void OnReplayInDoubt(long index) => ReportForAWhile(new(
         ProblemKind.ProcessorChanged,
-        $"The condition of entry {index} has failed in the replay of {node.Name}, and depends on old commands of processors.",
-        "If a handler has changed with the upgrade from 0.11, such writes may be lost. Compare the keys with a backup from before."));
+        $"The condition of entry {index} failed while {node.Name} replayed its log, "
+        + "and that condition depends on processor commands from before the upgrade.",
+        "If a handler changed during the upgrade from 0.11, conditional writes may be lost. "
+        + "Compare the keys with a backup from before the upgrade."));
 
     public void OnCrashed(string processor) => ReportForAWhile(new(
         ProblemKind.ProcessorCrashed,
-        $"The process of {node.Name} has ended in a call of the processor '{processor}', so {node.Name} does not repeat that call.",
-        "Unless the process was killed, find the cause in its last output, and correct the handler."));
+        $"The process of {node.Name} exited during a call of the processor '{processor}', so {node.Name} does not retry that call.",
+        "Unless the process was killed, find the cause in its last output, and fix the handler."));
 
     public void OnKeepsCrashing() => ReportForAWhile(new(
         ProblemKind.ProcessorCrashed,
-        $"The process of {node.Name} has ended twice in a processor's handler, so {node.Name} calls handlers only while it leads.",
-        "Find the cause in the last output of that process, correct the handler, and restart the member."));
+        $"The process of {node.Name} has exited twice inside a processor's handler, "
+        + $"so {node.Name} now runs handlers only while it is the leader.",
+        "Find the cause in the last output of that process, fix the handler, and restart the member."));
 
     public void OnHung(string processor, TimeSpan limit) => node.View.Problems.Set(new(
         ProblemKind.ProcessorHangs,
         FormattableString.Invariant($"The processor '{processor}' has not returned on {node.Name} within {limit.TotalSeconds:0.#} s."),
-        "Correct the handler, and restart the member to free its thread. If the handler needs more time, raise limits.request-timeout."));
+        "Fix the handler, and restart the member to free its thread. If the handler needs more time, raise limits.request-timeout."));
 
     public void OnAllReturned() => node.View.Problems.Clear(ProblemKind.ProcessorHangs);
 

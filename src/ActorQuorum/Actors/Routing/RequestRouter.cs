@@ -12,7 +12,7 @@ namespace ActorQuorum.Actors.Routing;
 internal sealed class RequestRouter(
     ActorHost context, Replica node, PendingRequests pending, IDuty[] duties, LeaseKeeper leases, List<object> forElection)
 {
-    private const string AppliedElsewhere = "the leader has applied the command, but this node stopped before it did; do not repeat it";
+    private const string AppliedElsewhere = "the leader has applied the command, but this node stopped before it did; do not retry it";
     private const string NoReason = "the leader gave no reason";
 
     private readonly RequestOutbox _outbox = new(node.Peers, pending.Memory, node.Memory.Account?.ForwardedAnswerBytes);
@@ -144,7 +144,7 @@ internal sealed class RequestRouter(
     public void OnPeerLost(MemberId peer)
     {
         foreach (var request in pending.GetSent().Where(request => request.SentTo == peer))
-            pending.OnLeaderLost(request, $"the connection to the leader {node.NameOf(peer)} was lost before the answer arrived");
+            pending.OnLeaderLost(request, $"the connection to the leader {node.NameOf(peer)} was lost before the response arrived");
     }
 
     public void Tick()

@@ -23,7 +23,7 @@ internal sealed class CatchUpWatch(ActorHost context, Replica node)
         Set(
             $"{node.Name} is behind, and cannot install the leader's snapshot: {why.TrimEnd('.')}.",
             isDiskFull
-                ? "Free space on its disk, enlarge the disk, or delete keys. Alternatively, stop the member and run `aq reset`."
+                ? "Free up space on its disk, enlarge the disk, or delete keys. Alternatively, stop the member and run `aq reset`."
                 : "Run the same release on all members, and check that the member's data directory belongs to this cluster.");
     }
 
@@ -33,7 +33,8 @@ internal sealed class CatchUpWatch(ActorHost context, Replica node)
         if (++_inRow <= MaxInRow) node.View.Problems.Clear(ProblemKind.CannotCatchUp);
         else
             Set(
-                $"{node.Name} has needed {_inRow} snapshots in a row, because the leader's log moves on during each transfer.",
+                $"{node.Name} has needed {_inRow} snapshots in a row, "
+                + "because the leader's log is truncated faster than a snapshot can be transferred.",
                 "Raise snapshot.held-size and snapshot.held-entries, or snapshot.rate, on all members, or reduce the write load.");
     }
 

@@ -123,7 +123,7 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
         else
         {
             if (damage is not null)
-                request.Failed(QuorumError.TimedOut, $"the key index of {node.Name} is damaged; save the snapshot from another member");
+                request.Failed(QuorumError.TimedOut, $"the key index of {node.Name} is corrupt; save the snapshot from another member");
             file.Dispose();
             disk.Snapshots.Release(snapshot);
             disk.CleanUp();
@@ -140,7 +140,7 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
     {
         foreach (var request in _waiting)
             request.Failed(QuorumError.TimedOut,
-                $"{node.Name} has not applied any entries yet; ask another member, or wait until this one has caught up");
+                $"{node.Name} has not applied any entries yet; use another member, or wait until this one has caught up");
         _waiting.Clear();
     }
 
@@ -159,7 +159,8 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
                 + "and a newer one. Free some space, and save the snapshot again.",
                 node.Name, export.Head.Index);
             export.Abort(
-                $"the disk of {node.Name} has no room for this snapshot and a newer one; free some space, and save the snapshot again");
+                $"the disk of {node.Name} has too little free space for both this snapshot and a newer one; "
+                + "free some space, and save the snapshot again");
         }
     }
 }

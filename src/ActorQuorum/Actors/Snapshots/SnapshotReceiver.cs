@@ -298,7 +298,8 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
             node.Name, node.NameOf(incoming.From), received.Head.Index, incoming.Offer.SizeBytes);
         if (!received.IsLoaded)
         {
-            node.StorageLogger.LogInformation("{Node} restarts to load it, because its memory cannot hold two states.", node.Name);
+            node.StorageLogger.LogInformation(
+                "{Node} is restarting to load the snapshot, because its memory cannot hold both the old and the new state.", node.Name);
             node.Reload!();
             return;
         }

@@ -53,10 +53,9 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     /// Warns that a follower needs another snapshot. Under a steady load this can repeat forever, unless the operator changes the settings.
     /// </summary>
     private void WarnOutgrown(MemberId to) => node.StorageLogger.LogWarning(
-        "{Member} installed a snapshot, but needs another one: "
-        + "the log of {Node} has outgrown the {Entries} entries and {Bytes} bytes that are kept for it. "
-        + "If this repeats, raise snapshot.held-entries and snapshot.held-size, or snapshot.rate, on all members. "
-        + "Alternatively, reduce the write load until the member has caught up.",
+        "{Member} installed a snapshot, but needs another one: the log of {Node} has outgrown the {Entries} entries and {Bytes} bytes that "
+        + "are retained for that member. If this repeats, raise snapshot.held-entries and snapshot.held-size, or snapshot.rate, "
+        + "on all members. Alternatively, reduce the write load until the member has caught up.",
         node.NameOf(to), node.Name, node.SnapshotOptions.HeldEntries, node.SnapshotOptions.HeldSizeBytes);
 
     /// <summary>Sends a snapshot to a follower that cannot apply an entry, or has no room for the next ones.</summary>
@@ -302,7 +301,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     private void OnDamaged(OutgoingTransfer transfer, SnapshotProgress progress)
     {
         node.StorageLogger.LogWarning(
-            "A snapshot for {Member} was damaged in transit ({Reason}). Resending from byte {Offset}.",
+            "A snapshot for {Member} was corrupted in transit ({Reason}). Resending from byte {Offset}.",
             node.NameOf(transfer.To), GetSanitizedDetail(progress), progress.Offset);
         if (IsDamagedOnDisk(transfer, progress))
         {
@@ -312,7 +311,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
 
         if (++transfer.DamageReports > MaxRetries)
         {
-            Fail(transfer, $"it was damaged {transfer.DamageReports} times");
+            Fail(transfer, $"it was corrupted {transfer.DamageReports} times");
             return;
         }
 
@@ -329,10 +328,10 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     private void DiscardSnapshot(OutgoingTransfer transfer)
     {
         node.StorageLogger.LogError(
-            "The snapshot of {Node} up to entry {Index} is damaged on disk. Taking a new one. Check {Path} and the disk.",
+            "The snapshot of {Node} up to entry {Index} is corrupt on disk. Taking a new one. Check {Path} and the disk.",
             node.Name, transfer.Snapshot.Header.Index, transfer.Snapshot.Path);
         disk.Snapshots.Discard(transfer.Snapshot);
-        Fail(transfer, "it is damaged on this node's disk");
+        Fail(transfer, "it is corrupt on this node's disk");
     }
 
     /// <summary>Returns the follower's error text in a form that cannot forge log lines.</summary>

@@ -180,7 +180,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         {
             _nextWarning = context.Now + s_warningPause;
             node.StorageLogger.LogWarning(
-                "{Node} could not finish a snapshot: {Reason}. It will retry later. Until then, its log will keep growing.",
+                "{Node} could not finish a snapshot: {Reason}. It will retry later, and its log keeps growing until then.",
                 node.Name, why);
         }
 

@@ -45,8 +45,8 @@ internal sealed class TransferRoom(Replica node, UpkeepDisk disk)
         }
 
         node.StorageLogger.LogWarning(
-            "{Node} deleted {Bytes} bytes of its outdated files, to make room for the snapshot from {Member}. "
-            + "Until that is installed, reads of their keys on this member wait or fail.",
+            "{Node} deleted {Bytes} bytes of its outdated files to free space for the snapshot from {Member}. "
+            + "Until the snapshot is installed, reads of the keys in those files on this member wait or fail.",
             node.Name, discardedBytes, node.NameOf(incoming.From));
         return true;
     }

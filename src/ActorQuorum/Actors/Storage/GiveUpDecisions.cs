@@ -32,7 +32,7 @@ internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotT
         if (!missed.IsCommitted || lost is null || lost.WantedSnapshotIndex >= missed.Index) return true;
         lost.WantedSnapshotIndex = missed.Index;
         node.StorageLogger.LogWarning(
-            "{Node} has applied entry {Index}, which the cluster refused when an operator gave up lost values. "
+            "{Node} has applied entry {Index}, which the cluster rejected when an operator discarded lost values. "
             + "It is replacing its state with the leader's.",
             node.Name, missed.Command.BlockedIndex);
         return true;
@@ -63,7 +63,7 @@ internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotT
             : null;
 
     public void LogRefusal(long index) => node.StorageLogger.LogWarning(
-        "{Node} has refused the write in entry {Index}, because it needs a value that an operator gave up. "
+        "{Node} has rejected the write in entry {Index}, because it needs a value that an operator discarded. "
         + "If the write had succeeded before a restart, its effect is lost.",
         node.Name, index);
 
@@ -72,7 +72,7 @@ internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotT
         if (GiveUpCommand.Decode(entry.Payload.Span) is not { } command) return;
         _carriedOut.Remove(entry.Index);
         node.StorageLogger.LogWarning(
-            "{Node} has given up the lost values of these keys, as an operator decided: {Keys}. "
+            "{Node} has discarded the lost values of these keys at an operator's request: {Keys}. "
             + "Its history now begins at revision {Revision}.",
             node.Name, LostKey.List([.. command.Values.Select(value => value.Key)]), Math.Max(1, node.Store.Compacted));
 

@@ -45,7 +45,9 @@ internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger
     public bool IsWantedInsteadOf(Entry command)
     {
         if (command.Index > node.Storage.RecoveredIndex || !ProcessFields.Is(command.Payload.Span) || !CanCopy) return false;
-        node.StorageLogger.LogInformation("{Node} is copying the leader's state, so that no handler repeats an old command", node.Name);
+        node.StorageLogger.LogInformation(
+            "{Node} is copying the leader's state, to avoid running old processor commands again with handlers that may have changed",
+            node.Name);
         Want(Math.Max(command.Index, node.View.Core.CommitIndex));
         return true;
     }

@@ -64,7 +64,7 @@ internal sealed class FileWatch
     private void Check()
     {
         foreach (var path in _guard.Check())
-            _node.StorageLogger.LogWarning("{Node} has written {Path} again, because it was deleted or changed.", _node.Name, path);
+            _node.StorageLogger.LogWarning("{Node} has rewritten {Path}, because the file was deleted or changed.", _node.Name, path);
         DeleteLeftovers();
         CheckSnapshot();
         if (!_isReplaying && _node.Store.Values is { } values) CheckValueFiles(values);
@@ -79,7 +79,7 @@ internal sealed class FileWatch
         _heldChecks = held.Count == 0 ? 0 : _heldChecks + 1;
         if (_heldChecks == 0 || _heldChecks % HeldChecksPerWarning != 0) return;
         _node.StorageLogger.LogWarning(
-            "{Node} cannot free space, because another program keeps {Path} open, or it is read-only. Close that program.",
+            "{Node} cannot free space, because another program keeps {Path} open, or the file is read-only. Close that program.",
             _node.Name, held[0]);
     }
 
@@ -119,7 +119,7 @@ internal sealed class FileWatch
             _reported[path] = change;
             if (file.IsIndex) continue;
             _node.StorageLogger.LogWarning(
-                "{Node} found that {Path} {Change}. It will ask the other members for the damaged values.", _node.Name, path, change);
+                "{Node} found that {Path} {Change}. It will ask the other members for the corrupt values.", _node.Name, path, change);
         }
     }
 
@@ -129,7 +129,7 @@ internal sealed class FileWatch
         var hasNewValues = file.Writing is not null || !_disk.Snapshots.RefersTo(file.Number);
         if (!hasNewValues || _node is not { Reload: { } reload, View.Members.Count: 1 }) return false;
         _node.StorageLogger.LogWarning(
-            "{Node} found that {Path} {Change}. It restarts, and writes the values since its last snapshot again from its log.",
+            "{Node} found that {Path} {Change}. It is restarting to rebuild the values since its last snapshot from its log.",
             _node.Name, _node.Store.Values!.Files.GetPath(file.Number), change);
         _isReplaying = true;
         reload();

@@ -318,9 +318,11 @@ internal sealed class LossReport(ActorHost context, Replica node, UpkeepDisk dis
         node.View.Problems.Set(new(
             ProblemKind.LostValues,
             $"{node.Name} has lost {count} {(count == 1 ? "value" : "values")} on its disk, and no member has supplied a copy. "
-            + (isBlocked ? "It applies no more writes, because the next one needs a lost value." : "Reads of these keys and backups fail."),
-            $"Start any member that is down. Otherwise restore a backup, or list the keys with `{GetCommand(node)}` and give them up "
-            + "by adding --all."));
+            + (isBlocked
+                ? "It has stopped applying writes, because the next write needs a lost value."
+                : "Backups and reads of the affected keys fail."),
+            "Start any member that is down. Otherwise restore a backup, "
+            + $"or list the lost keys with `{GetCommand(node)}` and discard them by adding --all."));
     }
 }
 
@@ -333,25 +335,26 @@ internal sealed class DamageLog(ActorHost context, Replica node, ValueStore valu
     {
         if (!_throttle.Allows(nameof(Found))) return;
         node.StorageLogger.LogWarning(
-            "{Node} has a damaged value in {Place}: key {Key}, revision {Revision}. It is asking the other members for it. Check the disk.",
+            "{Node} has a corrupt value in {Place}: key {Key}, revision {Revision}. "
+            + "It is requesting an intact copy from the other members. Check the disk.",
             node.Name, values.Files.Describe(version.Reference!.Value.Location), Describe(version), version.ModRevision);
     }
 
     public void Healed()
     {
         if (values.Damaged.Count > 0 || !_throttle.Allows(nameof(Healed))) return;
-        node.StorageLogger.LogInformation("{Node} has healed {Count} damaged values so far.", node.Name, values.Damaged.Totals.Healed);
+        node.StorageLogger.LogInformation("{Node} has repaired {Count} corrupt values so far.", node.Name, values.Damaged.Totals.Healed);
     }
 
     public void Lost(KeyVersion version, bool isBlocking)
     {
         var effect = isBlocking
-            ? "The next write needs it, so the node applies no more writes."
-            : "Reads of it and backups fail.";
+            ? "The next write needs this value, so the node has stopped applying writes."
+            : "Backups and reads of this value fail.";
         if (!_throttle.Allows(effect)) return;
         node.StorageLogger.LogError(
-            "No member has supplied the damaged value of key {Key}, revision {Revision}, to {Node}. {Effect} "
-            + "Start any member that is down. Otherwise restore a backup, or give the value up: {Command} {Name}",
+            "No member has supplied an intact copy of the corrupt value of key {Key}, revision {Revision}, to {Node}. "
+            + "{Effect} Start any member that is down. Otherwise restore a backup, or discard the value: {Command} {Name}",
             Describe(version), version.ModRevision, node.Name, effect, LossReport.GetCommand(node), Describe(version));
     }
 

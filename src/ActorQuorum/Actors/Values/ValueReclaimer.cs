@@ -140,7 +140,7 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
         _nextPass = context.Now + (pass.RetiredFiles == 0 ? s_pauseAfterFailure : s_period);
         if (pass.RetiredFiles == 0) return;
         node.StorageLogger.LogInformation(
-            "{Node} is freeing {Freed} bytes that compacted values took. It has copied the {Moved} bytes that are still in use, "
+            "{Node} is freeing {Freed} bytes of compacted values. It has copied the {Moved} bytes that are still in use, "
             + "and will delete {Files} value files after its next snapshot.",
             node.Name, Math.Max(0, pass.RetiredBytes - pass.MovedBytes), pass.MovedBytes, pass.RetiredFiles);
     }

@@ -79,7 +79,7 @@ internal sealed class FrameNetwork(
         }
 
         connection.Close();
-        throw new InvalidAssociationException("it did not answer over the program's transport");
+        throw new InvalidAssociationException("it did not respond over the application's transport");
     }
 
     /// <returns>False if the frame definitely was not sent.</returns>

@@ -88,7 +88,8 @@ public static class NodeOptionsReader
             ReportsClientAddress = members.Any(member => member.ClientAddress.Length == 0),
             JoinAddresses = AddressReader.ReadEndpoints(cluster, "join") is var join && (isRaft || join.Length == 0)
                 ? join
-                : throw cluster.Error("join", "needs election.protocol = raft. In the constant election, nodes discover each other."),
+                : throw cluster.Error("join",
+                    "needs election.protocol = raft. In the broadcast election (constant), nodes discover each other."),
             HasInsecurePeers = root.Section("peers").Flag("insecure"),
             HasPeerLanes = root.Section("peers").Flag("lanes"),
             PeerListenAddress = peers.ReadListen(root.Section("peers"), "listen"),
@@ -118,7 +119,7 @@ public static class NodeOptionsReader
             ?? throw node.Error(
                 "name",
                 "is missing: set it, or start with -n NAME" + (members is null ? "." : $"; the members are {names}.")
-                + " A program can pass the name to NodeOptionsReader.Load.");
+                + " An application can pass the name to NodeOptionsReader.Load.");
         if (MembersReader.ValidateName(name) is { } reason) throw node.Error("name", reason);
         if (members is null || members.Any(m => m.Name == name)) return name;
         var source = nodeName is null ? "" : " (from the command line)";

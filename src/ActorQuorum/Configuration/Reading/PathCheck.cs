@@ -16,10 +16,11 @@ internal static partial class PathCheck
         _ when path.Any(char.IsControl) =>
             $"contains a control character, because \\ starts an escape such as \\n or \\t: write \"{WithSlashes(path)}\".",
         ['"' or '\'' or '“' or '„' or '‘', .., '"' or '\'' or '”' or '“' or '’'] =>
-            $"is {path}, and those quotes would be part of the name: use straight double quotes in a file, and none in a variable.",
+            $"is {path}, and those quotes would be part of the name: "
+            + "use straight double quotes in a file, and no quotes in an environment variable.",
         "~" or ['~', '/' or '\\', ..] => $"is \"{path}\", but only a shell expands ~: write the full path.",
         _ when Variable().IsMatch(path) =>
-            $"is \"{path}\", but variables are not expanded in a string: write the full path, or in HOCON ${{HOME}}\"/data\".",
+            $"is \"{path}\", but environment variables are not expanded in a string: write the full path, or in HOCON ${{HOME}}\"/data\".",
         _ when path != path.Trim() => $"is \"{path}\", which starts or ends with a space: remove the space.",
         _ when OperatingSystem.IsWindows() && WindowsNames.FindProblem(path) is { } problem => $"is \"{path}\", which {problem}.",
         _ => null,

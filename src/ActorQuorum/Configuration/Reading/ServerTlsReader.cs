@@ -35,7 +35,7 @@ internal static class ServerTlsReader
         }
 
         if (mode != ClientCertificates.Off && authority is null)
-            throw section.Error("client-certificates", "requires a certificate authority: set server.tls.authority.");
+            throw section.Error("client-certificates", "requires a CA certificate: set server.tls.authority.");
         if (mode == ClientCertificates.Off && (authority is null ? clientRule : "authority") is { } unusedKey)
             throw section.Error(
                 unusedKey,

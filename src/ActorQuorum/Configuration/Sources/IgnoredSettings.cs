@@ -26,7 +26,7 @@ internal static class IgnoredSettings
                 && KeyNames.AreSame(path.Replace('.', '_'), name[Root.Length..]));
             if (key is null) continue;
             var right = EnvironmentSettings.Prefix + key.Replace(".", "__", StringComparison.Ordinal).Replace('-', '_').ToUpperInvariant();
-            yield return $"the variable {name} has no effect: write {right}, with two underscores between the parts.";
+            yield return $"the environment variable {name} has no effect: write {right}, with two underscores between the parts.";
         }
     }
 

@@ -74,8 +74,8 @@ internal sealed class EtcdSnapshotReader
         if (file.Read(length, stored) == stored.Length && stored.SequenceEqual(actual)) return actual;
         if (!isSkipped) throw new SnapshotDamagedException(path, length, "its SHA-256 hash does not match its content");
         warnings.Add(hasHash
-            ? "The hash does not match, so the file has changed since it was saved. Values may be damaged."
-            : "The file has no hash, so damaged values cannot be detected. It can lack the last writes unless etcd was stopped cleanly.");
+            ? "The hash does not match, so the file has changed since it was saved. Values may be corrupt."
+            : "The file has no hash, so corrupt values cannot be detected. It can lack the last writes unless etcd was stopped cleanly.");
         return actual;
     }
 
@@ -120,7 +120,7 @@ internal sealed class EtcdSnapshotReader
         if (_hasCorruptAlarm) _warnings.Add("etcd had raised the alarm CORRUPT. Check that this snapshot comes from a healthy member.");
         Warn(keys.OrphanCount, "Keys whose lease does not exist are kept without a lease");
         Warn(users.UnusablePasswordCount, "Users whose stored password is not a bcrypt hash cannot log in, as in etcd");
-        Warn(users.EmptyPermissionCount, "Permissions that grant nothing in etcd are left out");
+        Warn(users.EmptyPermissionCount, "Permissions that grant nothing in etcd are not imported");
         return new(store, _index, _term, hash) { Version = _version, LargestBytes = keys.LargestBytes, Warnings = _warnings };
     }
 
@@ -153,7 +153,7 @@ internal sealed class EtcdSnapshotReader
         var lease = EtcdLease.Parser.ParseFrom(value);
         if (key.Length != sizeof(long) || BinaryPrimitives.ReadInt64BigEndian(key) != lease.Id || lease.Id == 0
             || lease.TtlSeconds > LeaseTable.MaxTtlSeconds)
-            throw _file.Damaged("a lease has a wrong id or time to live");
+            throw _file.Damaged("a lease has an invalid ID or TTL");
         var ttlSeconds = Math.Max(lease.TtlSeconds, LeaseTable.MinTtlSeconds);
         _leases.Add(lease.Id, (ttlSeconds, Math.Clamp(lease.RemainingSeconds, 0, ttlSeconds) * TimeSpan.MillisecondsPerSecond));
         CheckQuotas((long)_leases.Count * StoreSpace.LeaseBytes, diskBytes: 0);

@@ -54,13 +54,13 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
             $"The history begins at revision {Compacted}: etcd cannot hold skipped revisions, or a shorter history for journals.");
         WarnIf(
             output.Length > QuotaBytes / 10 * 9,
-            $"The database has {output.Length} bytes. etcd refuses writes at 2 GiB, so raise its --quota-backend-bytes. "
-            + "Its makers advise at most 8 GiB.");
+            $"The database has {output.Length} bytes. etcd rejects writes at 2 GiB, so raise its --quota-backend-bytes. "
+            + "The etcd project recommends at most 8 GiB.");
         WarnIf(largestBytes > RequestBytes, $"A key has {largestBytes} bytes with its value. Raise etcd's --max-request-bytes.");
         WarnIf(
             view.Keys.Leases.All.Any(lease => lease.Id < 0),
-            "A lease has a negative id. Some versions of etcd forget it, and keep its keys.");
-        WarnIf(!view.Alarms.IsEmpty, "The cluster had an alarm, which is left out. Check that the backup is from a healthy member.");
+            "A lease has a negative ID. Some versions of etcd forget such a lease but keep its keys.");
+        WarnIf(!view.Alarms.IsEmpty, "The cluster had an alarm, which is not exported. Check that the backup is from a healthy member.");
         return _warnings;
     }
 

@@ -28,6 +28,6 @@ internal sealed class ClaimNote(IFileSystem files, DataDirectory directory)
     }
 
     private DataDirectoryException ToError(string text) => new(
-        $"{text} Move {directory.Root} away: any writes that the new cluster accepted are only there. Then start the node {JoinAdvice}. "
-        + $"To keep the new cluster instead, stop the other one or remove this member from it, and delete {_path}.");
+        $"{text} Move {directory.Root} away: any writes that the new cluster accepted exist only in that directory. Then start the node "
+        + $"{JoinAdvice}. To keep the new cluster instead, stop the other cluster or remove this member from it, and delete {_path}.");
 }

@@ -92,7 +92,7 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         var path = LossNote.GetPath(directory.Root, HasDirectory());
         new LossNote(path, directory.Incarnation, state.Term, state.Vote.Value, lastIndex, text).TryWrite(files);
         return new(
-            $"{text} It acknowledges no more writes. Find out what changed {directory.Root} or its volume. "
+            $"{text} It has stopped acknowledging writes. Find out what changed {directory.Root} or its volume. "
             + "If you still have the files, put them back and start the node. Otherwise move the directory away, and "
             + (isAlone ? "restore a backup with `aq snapshot restore`."
                 : $"start the node{(_joined is null ? "" : " with --join")}. It gets the data from the other members."),

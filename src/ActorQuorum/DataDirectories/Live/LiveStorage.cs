@@ -173,9 +173,8 @@ internal sealed class LiveStorage : IDisposable
         storage.Values!.Dispose();
         throw new DataDirectoryException(
             $"The log in {directory.LogDirectory} needs processors that this build of {name} does not have: {missing}. "
-            + $"Without them, the state of {name} would differ from the other members. "
-            + "Start it with the same build as the others. If they no longer have the processor, "
-            + "reset this node, so that it copies their state.");
+            + $"Without them, the state of {name} would differ from the other members. Start it with the same build as the others. "
+            + "If the other members no longer have the processor, reset this node so that it copies their state.");
     }
 
     /// <summary>Reports that an earlier process has lost its files, unless this directory is an older copy of them.</summary>

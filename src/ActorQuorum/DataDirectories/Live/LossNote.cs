@@ -47,7 +47,7 @@ internal sealed record LossNote(string Path, ulong Incarnation, long Term, ulong
         if (incarnation != Incarnation || term > Term || (term == Term && (Vote == 0 || vote == Vote) && durable.LastIndex >= LastIndex))
             return;
         throw new DataDirectoryException(
-            $"{Text} The log in {root} is older than the lost one: it ends at entry {durable.LastIndex} in term {term}, "
+            $"{Text} The log in {root} is older than the log that was lost: it ends at entry {durable.LastIndex} in term {term}, "
             + $"not at entry {LastIndex} in term {Term}. Put the newest files back. Otherwise "
             + (durable.LatestMembership().Members.Length == 1
                 ? $"restore a backup, or delete {Path} to continue with the older data."

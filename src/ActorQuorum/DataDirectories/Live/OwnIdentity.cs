@@ -73,7 +73,7 @@ internal static class OwnIdentity
 
     private static DataDirectoryException WrongClusterError(string directory, ClusterJoin? storedJoin, ClusterJoin join) => new(
         $"The data directory {directory} belongs to "
-        + $"{(storedJoin is null ? "a founder of a cluster" : $"member {storedJoin.Self} of cluster {storedJoin.ClusterId:x}")}, "
+        + $"{(storedJoin is null ? "an initial member" : $"member {storedJoin.Self} of cluster {storedJoin.ClusterId:x}")}, "
         + $"but the node was asked to join cluster {join.ClusterId:x} as member {join.Self}. "
         + "Give it its own directory, or start it without --join, "
         + "or clear the directory with `aq reset` if you no longer need its data.");

@@ -100,7 +100,7 @@ internal sealed class BackupFile : IDisposable
                 is { } reference ? $"value in {_values.Files.Describe(reference.Location)}"
             : null;
         if (damaged is not null)
-            throw new SnapshotRefusedException(path, $"it is a node's own snapshot, and its {damaged} is missing or damaged. {Advice}");
+            throw new SnapshotRefusedException(path, $"it is a node's own snapshot, and its {damaged} is missing or corrupt. {Advice}");
     }
 
     private bool IsIntact(ValueReference value) =>

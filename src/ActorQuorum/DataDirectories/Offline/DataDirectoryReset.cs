@@ -42,7 +42,8 @@ internal static class DataDirectoryReset
     }
 
     public static DataDirectoryException DiskIsFull(string root, IOException failure) => new(
-        $"The disk is full: {root} has no room for the node's new files. Free some space, and try again. Nothing was changed.", failure);
+        $"The disk is full: {root} has no free space for the node's new files. Free some space, and try again. Nothing was changed.",
+        failure);
 
     /// <summary>Deletes an incomplete era, to free its space. It ignores errors, because the first error is the one to report.</summary>
     public static void Abandon(IFileSystem files, string root, int era)

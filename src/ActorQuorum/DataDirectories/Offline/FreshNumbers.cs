@@ -28,9 +28,9 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
     /// <summary>A message for the operator if the clock is implausible or earlier than the backup; otherwise null.</summary>
     public string? ClockWarning => IsInRange(now) && !(savedAt > now)
         ? null
-        : $"The clock of this machine shows {now:u}, which is {(IsInRange(now) ? $"before the backup of {savedAt:u}" : "implausible")}. "
-            + "Revisions and terms may be lower than those of an earlier restore or recovery. "
-            + "If there was one, set the clock and create the cluster again.";
+        : $"This machine's clock shows {now:u}, which is {(IsInRange(now) ? $"before the backup of {savedAt:u}" : "implausible")}. "
+            + "The new cluster's revisions and terms may be lower than those of an earlier restore or recovery. "
+            + "If the cluster was restored or recovered before, correct the clock and create the cluster again.";
 
     private static bool IsInRange(DateTimeOffset time) => time >= s_earliest && time < s_latest;
 

@@ -8,7 +8,7 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.DataDirectories.Offline;
 
-/// <summary>The readable keys of a damaged index that no member can repair (docs/operate/recovery.md, "Save the readable keys").</summary>
+/// <summary>The readable keys of a damaged index that no member can repair (docs/operate/corruption.md).</summary>
 /// <remarks>
 /// A key is kept only if an ordinary lookup succeeds. That lookup fails if a damaged block may have a newer version, so an older version
 /// or a deleted key never comes back.

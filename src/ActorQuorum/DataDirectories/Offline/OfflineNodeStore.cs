@@ -118,7 +118,7 @@ internal sealed class OfflineNodeStore : IDisposable
         {
             throw new DataDirectoryException(
                 $"{failure.Message} {identity.MemberName} cannot continue alone without it. Let the node run with its cluster until the "
-                + "value is healed, choose another member, or restore a backup. Nothing was changed.",
+                + "value is repaired, choose another member, or restore a backup. Nothing was changed.",
                 failure);
         }
     }

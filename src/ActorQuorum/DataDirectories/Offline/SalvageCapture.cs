@@ -29,7 +29,8 @@ internal sealed class SalvageCapture(StateHead head, IndexSalvage salvage, Value
         _writer.EndFileAtOnce(next: null);
 
         var run = new FileRun(_writer.Files);
-        if (run.NetKeys != salvage.KeptKeys) throw new IOException("The damage to the index has changed. Check the disk, and try again.");
+        if (run.NetKeys != salvage.KeptKeys)
+            throw new IOException("The corrupt part of the index has changed since it was examined. Check the disk, and try again.");
         var compacted = head with { HasFileList = true, Compacted = head.Revision, Live = run.NetKeys, Gaps = RevisionGaps.None };
         new FileList(compacted, new([run]), _sizes, MeasuredAt: head.Revision, _keysByLease).WriteTo((ReferenceWriter)sink);
         return false;

@@ -61,7 +61,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
             catch (SnapshotDamagedException damage)
             {
                 SkippedDamage ??= damage;
-                notes.Add($"Skipped a damaged snapshot. Trying an older one. {damage.Message}");
+                notes.Add($"Skipped a corrupt snapshot. Trying an older one. {damage.Message}");
             }
         }
 

@@ -84,11 +84,11 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
         Lanes is null ? work() : Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, _streams).Unwrap();
 
     public static QuorumException IndexDamaged(ValueUnavailableException damage) => new(
-        QuorumError.TimedOut, $"{EtcdErrors.IndexDamaged}; ask another member, and see `aq status`", damage);
+        QuorumError.TimedOut, $"{EtcdErrors.IndexDamaged}; use another member, and see `aq status`", damage);
 
     private static QuorumException TimedOut(ValueUnavailableException damage) => new(
         QuorumError.TimedOut,
-        "values on this member's disk are damaged, and it is getting them from the others; retry, or ask another member", damage);
+        "values on this member's disk are corrupt, and it is repairing them from the other members; retry, or use another member", damage);
 
     /// <inheritdoc cref="ReadLanes.RunAsync"/>
     public Task<T> RunOnThreadAsync<TState, T>(TState state, Func<TState, T> read, ReadTurn turn) =>

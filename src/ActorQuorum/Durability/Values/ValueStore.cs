@@ -107,7 +107,7 @@ internal sealed class ValueStore : ValueSource, IDisposable
             if (problem == ValueProblem.Gone) throw new ValueUnavailableException(problem, null, "The index file has been replaced.");
             file.IsDamaged = true;
             throw new ValueUnavailableException(
-                problem, null, $"The key index is damaged: {Files.GetPath(file.Number)} at offset {offset} lacks the expected bytes.");
+                problem, null, $"The key index is corrupt: {Files.GetPath(file.Number)} at offset {offset} lacks the expected bytes.");
         }
 
         if (keeps) Cache.Add(file.CacheLocation + offset, into);
@@ -133,7 +133,7 @@ internal sealed class ValueStore : ValueSource, IDisposable
     {
         if (problem == ValueProblem.Gone) return new(problem, value, "The value has been compacted, or its node has stopped.");
         Damaged.Suspect(Files.Healed.Resolve(location));
-        return new(problem, value, $"A value is damaged: {Files.Describe(location)} does not have the expected bytes.");
+        return new(problem, value, $"A value is corrupt: {Files.Describe(location)} does not have the expected bytes.");
     }
 }
 

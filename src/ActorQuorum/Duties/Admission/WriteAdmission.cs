@@ -20,7 +20,7 @@ internal sealed class WriteAdmission : IDuty
     /// <summary>The cost of a lock's command, besides its length.</summary>
     private const int LockBytes = 250;
 
-    private const string Remedy = "Raise storage.maintenance-rate or storage.index-memory, use a faster disk, or write less.";
+    private const string Remedy = "Raise storage.maintenance-rate or storage.index-memory, use a faster disk, or reduce the write load.";
 
     /// <summary>A shorter backlog is normal under load, and not worth a report to the operator.</summary>
     private static readonly TimeSpan s_settleTime = TimeSpan.FromSeconds(3);
@@ -30,13 +30,15 @@ internal sealed class WriteAdmission : IDuty
 
     private static readonly Hold s_wait = new(
         QuorumError.Overloaded,
-        "overloaded: the upkeep of the key index is behind, so the leader slows writes; retry later, and see `aq doctor`",
+        "overloaded: background maintenance of the key index is behind, so the leader is throttling writes; "
+        + "retry later, and see `aq doctor`",
         CanWait: true);
 
     private static readonly Hold s_refusal = s_wait with { CanWait = false };
 
     private static readonly Hold s_stuck = new(
-        QuorumError.NoSpace, "a disk has no room to record earlier deletes; free some space on it, and see `aq doctor`", CanWait: false);
+        QuorumError.NoSpace,
+        "a disk has no free space to record earlier deletes; free some space on it, and see `aq doctor`", CanWait: false);
 
     private readonly DutyContext _context;
     private readonly Replica _node;
@@ -192,7 +194,8 @@ internal sealed class WriteAdmission : IDuty
         _behindSince ??= now;
         if (isShown || now - _behindSince < s_settleTime) return;
         var work = backlog.ExcessLayers > 0 ? "merges its index files" : "writes its recent changes to index files";
-        var description = $"{_node.Name} {work} more slowly than clients write. The leader slows the writers, unless a quorum keeps up.";
+        var description = $"{_node.Name} {work} more slowly than clients write. "
+            + "The leader throttles writes (backpressure) unless a majority of the members keeps up.";
         _node.View.Problems.Set(new(ProblemKind.IndexBacklog, description, Remedy));
     }
 }

@@ -7,12 +7,12 @@ namespace ActorQuorum.Duties.Alarms;
 internal sealed class CorruptionProblem(DutyContext context) : IDuty
 {
     private static readonly NodeProblem s_activated = new(
-        ProblemKind.Corrupt, "A client has activated the alarm CORRUPT. Reads and writes are refused.",
-        "Find out why, and then run `etcdctl alarm disarm`.");
+        ProblemKind.Corrupt, "A client has activated the CORRUPT alarm, so reads and writes are rejected.",
+        "Find out why the alarm was activated, and then run `etcdctl alarm disarm`.");
 
     private static readonly NodeProblem s_raised = new(
-        ProblemKind.Corrupt, "The alarm CORRUPT is active: the members have different data, and no majority agrees. Requests are refused.",
-        "Save a backup from each member, and restore the best one (docs/operate/recovery.md).");
+        ProblemKind.Corrupt, "The CORRUPT alarm is active: the members have different data, and no majority agrees. Requests are rejected.",
+        "Save a backup from each member, and restore the best one (docs/operate/corruption.md).");
 
     public void Tick()
     {

@@ -31,7 +31,8 @@ internal sealed class DescriptorWatch(DutyContext context, DescriptorAccount des
 
         context.Node.View.Problems.Set(new(
             ProblemKind.DescriptorsNearlyUsed,
-            $"{context.Node.Name} uses {used} of its {descriptors.Limit} file descriptors, and refuses new clients before they run out.",
+            $"{context.Node.Name} uses {used} of its {descriptors.Limit} file descriptors, "
+            + "and will reject new client connections before the descriptors run out.",
             "Close unused client connections, or raise the limit (ulimit -n, or LimitNOFILE for systemd) and restart the member."));
     }
 }

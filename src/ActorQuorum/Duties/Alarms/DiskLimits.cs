@@ -131,7 +131,7 @@ internal sealed class DiskLimits(DutyContext context)
     public string DescribeReached()
     {
         var (member, bytes, isSilent) = BindingBytes <= _others.Bytes ? (_node.Self, BindingBytes, false) : _others;
-        return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {_node.NameOf(member)} has room for {bytes}; "
+        return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {_node.NameOf(member)} can hold only {bytes}; "
             + $"delete keys and compact, or enlarge that disk{(isSilent ? ", or remove that member, which is down" : "")}";
     }
 
@@ -178,13 +178,13 @@ internal sealed class DiskLimits(DutyContext context)
     {
         var percent = 100.0 * FootprintBytes / Math.Max(1, disk.LimitBytes);
         var description = disk.IsNearReserve ? $"The disk of {_node.Name} has only {disk.FreeBytes >> 20} MiB free."
-            : percent >= WarningPercent ? $"The store takes {percent:0} % of the room for it on the disk of {_node.Name}."
+            : percent >= WarningPercent ? $"The store uses {percent:0} % of the space available to it on the disk of {_node.Name}."
             : null;
         if (description is null) _node.View.Problems.Clear(ProblemKind.DiskNearlyFull);
         else
             _node.View.Problems.Set(new(
                 ProblemKind.DiskNearlyFull,
-                $"{description} When it is full, the member withdraws, or the cluster refuses puts.",
+                $"{description} When the disk is full, the member is drained or the cluster rejects puts.",
                 "Delete keys and compact, remove other files from the disk, or enlarge it."));
     }
 

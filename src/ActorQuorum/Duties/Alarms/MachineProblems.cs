@@ -26,17 +26,17 @@ internal sealed class MachineProblems(DutyContext context) : IDuty
         (count >= MinFlushesForP99 && p99Ms > MaxFlushP99Ms) || (count >= MinFlushesForMedian && medianMs > MaxFlushMedianMs)
             ? new(
                 ProblemKind.SlowFlushes, FormattableString.Invariant($"A flush takes {medianMs:0.#} ms (p99 {p99Ms:0.#} ms) on {member}."),
-                "Give the data directory a faster disk, or one of its own.")
+                "Give the data directory a faster disk, or a dedicated disk.")
             : null;
 
     public static NodeProblem? CheckRoom(string member, long? freeBytes) => freeBytes < MinFreeBytes
-        ? new(ProblemKind.SmallDisk, $"The disk of {member} has only {freeBytes >> 20} MiB left.", "Free some space, or enlarge it.")
+        ? new(ProblemKind.SmallDisk, $"The disk of {member} has only {freeBytes >> 20} MiB left.", "Free some space, or enlarge the disk.")
         : null;
 
     public static NodeProblem? CheckDescriptors(string member, long? limit) => limit < MinOpenFiles
         ? new(
             ProblemKind.FewDescriptors, $"{member} can open only {limit} files and connections.",
-            "Raise its limit (ulimit -n, or LimitNOFILE for systemd), and restart it.")
+            "Raise its limit (ulimit -n, or LimitNOFILE for systemd), and restart the member.")
         : null;
 
     public void Tick()

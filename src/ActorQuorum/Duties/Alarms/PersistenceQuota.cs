@@ -54,7 +54,7 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
         var canWait = cause == Cause.DiskWithHistory && isFreeing;
         if (!canWait)
             context.Node.View.Problems.Set(new(
-                ProblemKind.JournalFull, $"The leader {context.Node.Name} refuses events and snapshots, because {reason}.",
+                ProblemKind.JournalFull, $"The leader {context.Node.Name} rejects events and snapshots, because {reason}.",
                 "Delete events or snapshots, raise the quota that is full, or enlarge the disk."));
         return new(QuorumError.NoSpace, reason, canWait);
     }
@@ -103,15 +103,15 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
 
     private string Describe(Cause cause)
     {
-        const string Kept = "is kept for leases and locks";
+        const string Kept = "is reserved for leases and locks";
         var sizes = context.State.View.Keys.Sizes;
-        var disk = $"the room on the disk of {context.Node.NameOf(disks.Smallest)}";
+        var disk = $"the space on the disk of {context.Node.NameOf(disks.Smallest)}";
         return cause switch
         {
             Cause.LowDisk => $"the disk of {context.Node.Name} has less than twice storage.reserve free, which {Kept}",
             Cause.KeyQuota => DescribeQuota(sizes.LatestBytes, "storage.quota", disks.Quotas.Keys),
             Cause.StoreQuota => DescribeQuota(sizes.LatestBytes + sizes.LatestDiskBytes, "storage.disk-quota", disks.Quotas.Store),
-            Cause.KeyCount => $"the store has {MaxKeys} keys, and the room for more {Kept}",
+            Cause.KeyCount => $"the store has {MaxKeys} keys, and the remaining capacity {Kept}",
             Cause.Disk => $"the store needs {context.State.FootprintBytes - sizes.History.Sum} bytes without its history, "
                 + $"and {disk} above {disks.LimitBytes - KeptDiskBytes} {Kept}",
             _ => $"the store needs {disks.FootprintBytes} bytes until its history is compacted, and the rest of {disk} {Kept}",

@@ -146,7 +146,8 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         var count = DiskReads.TryWithout(delete.Interval, keys => new StrongBox<long>(index.Count(keys)))?.Value;
         var sizeBytes = count * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
         return sizeBytes > log.GetIndexMemoryBytes() && sizeBytes / 2 > _node.Disk?.FreeBytes - (log.ReserveBytes / 2)
-            ? new(QuorumError.NoSpace, $"the disk has no room to record {count} deletes; delete fewer keys, and compact", CanWait: false)
+            ? new(QuorumError.NoSpace,
+                $"the disk has no free space to record {count} deletes; delete fewer keys, and compact", CanWait: false)
             : null;
     }
 
@@ -154,7 +155,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     {
         var isFull = _node.View.DiskSpace != DiskSpace.Enough;
         _node.View.Problems.Show(
-            ProblemKind.DiskFull, isFull ? $"The disk of {_node.Name} has less than storage.reserve to spare." : null,
+            ProblemKind.DiskFull, isFull ? $"The disk of {_node.Name} has less than storage.reserve of free space." : null,
             "Remove other files from that disk, or enlarge it. Never delete files in the data directory.");
         var shortage = isFull ? Shortage.Disk : isOverQuota ? ReachedQuota : null;
         if (_node.IsFullAndSpare(_node.Self)) shortage = null;
@@ -168,8 +169,9 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     private string Describe(MemberId member) => _shortages[member].Kind switch
     {
         Shortage.Disk => $"the disk of {_node.NameOf(member)} is nearly full; free space on it, or delete keys and compact",
-        Shortage.MemoryQuota => $"the memory of the store on {_node.NameOf(member)} has reached storage.quota; delete keys, or raise it",
-        Shortage.DiskQuota => $"the store on {_node.NameOf(member)} has reached storage.disk-quota; delete keys, or raise it",
+        Shortage.MemoryQuota =>
+            $"the memory of the store on {_node.NameOf(member)} has reached storage.quota; delete keys, or raise the quota",
+        Shortage.DiskQuota => $"the store on {_node.NameOf(member)} has reached storage.disk-quota; delete keys, or raise the quota",
         _ => $"the disk of {_node.NameOf(member)} is nearly full, or its store has reached storage.quota",
     };
 
@@ -182,7 +184,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (!_alarm.IsReady) return;
         foreach (var member in _shortages.Keys.Except(_alarm.Members))
         {
-            _node.StorageLogger.LogWarning("Alarm NOSPACE: {Reason}. The cluster refuses puts until there is space", Describe(member));
+            _node.StorageLogger.LogWarning("Alarm NOSPACE: {Reason}. The cluster rejects puts until there is space", Describe(member));
             _alarm.Change(member, isActive: true);
             return;
         }

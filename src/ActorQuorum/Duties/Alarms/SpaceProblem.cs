@@ -40,20 +40,23 @@ internal static class SpaceProblem
     {
         var view = context.State.View;
         if (view.Alarms.Activated.Any(alarm => alarm.Type == AlarmType.Nospace))
-            return Create("a client has activated the alarm NOSPACE", "Find out why, and then run `etcdctl alarm disarm`.");
+            return Create("a client has activated the NOSPACE alarm",
+                "Find out why the alarm was activated, and then run `etcdctl alarm disarm`.");
         if (view.Keys.Live >= SpaceAlarms.MaxKeys) return Create($"the store has {SpaceAlarms.MaxKeys} keys", "Delete keys.");
         if (fullMember is not { } member)
         {
             var isExplained = context.Node.View.Problems.Published.Any(
                 problem => problem.Member != context.Node.Self && problem.Is(ProblemKind.NoSpace));
-            return view.Alarms.HasNoSpace && !isExplained ? Create("the alarm NOSPACE has not ended yet", "Wait a few seconds.") : null;
+            return view.Alarms.HasNoSpace && !isExplained
+                ? Create("the NOSPACE alarm has not been cleared yet", "Wait a few seconds.")
+                : null;
         }
 
         return Create(
-            $"the store fills its room on the disk of {context.Node.NameOf(member)}",
-            "Delete keys and compact, or enlarge that disk. If that member is gone for good, remove it.");
+            $"the store has used all the space available to it on the disk of {context.Node.NameOf(member)}",
+            "Delete keys and compact, or enlarge that disk. If that member is permanently lost, remove it.");
     }
 
     private static NodeProblem Create(string cause, string remedy) =>
-        new(ProblemKind.NoSpace, $"The cluster refuses puts, because {cause}.", remedy);
+        new(ProblemKind.NoSpace, $"The cluster rejects puts, because {cause}.", remedy);
 }

@@ -177,16 +177,16 @@ internal sealed class StateChecks(DutyContext context, StateRepair repair) : IDu
         if (verdict.IsDisputed)
         {
             _node.StorageLogger.LogCritical(
-                "Alarm CORRUPT: the keys of the members differ, and no majority agrees. The cluster refuses reads and puts. "
-                + "Save a backup from each member, and restore the best one (docs/operate/recovery.md)");
+                "Alarm CORRUPT: the keys of the members differ, and no majority agrees. The cluster rejects reads and puts. "
+                + "Save a backup from each member, and restore the best one (docs/operate/corruption.md)");
             Raise(MemberId.None);
         }
 
         foreach (var member in verdict.Damaged)
         {
             _node.StorageLogger.LogError(
-                "Alarm CORRUPT: the keys of {Member} differ from those of the majority. "
-                + "The member will replace them with a snapshot. Check its memory and disk",
+                "Alarm CORRUPT: the keys of {Member} differ from those of the majority. The member will repair its state from a snapshot. "
+                + "Check its memory and disk",
                 _node.NameOf(member));
             Raise(member);
         }

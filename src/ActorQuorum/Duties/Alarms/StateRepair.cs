@@ -49,7 +49,7 @@ internal sealed class StateRepair(DutyContext context) : IDuty
         if (_isRepairing) return;
         _isRepairing = true;
         Show();
-        _node.StorageLogger.LogError("{Node} is replacing its damaged state with the leader's state", _node.Name);
+        _node.StorageLogger.LogError("{Node} is replacing its corrupt state with the leader's state", _node.Name);
         if (_node.Snapshots is null) _node.Repair?.Invoke();
         else context.Tell(new SetStateAside());
     }
@@ -93,7 +93,7 @@ internal sealed class StateRepair(DutyContext context) : IDuty
     /// <summary>A member that differs still handles alarms. Logins and changes of members use that query.</summary>
     public static Hold? FindRefusal(Replica node, Request request) =>
         node.IsDivergent && request.Payload.Span is not [_, (byte)CommandKind.Alarm, ..]
-            ? new(QuorumError.NoLeader, $"the state of {node.Name} differs from that of other members; ask another one", CanWait: false)
+            ? new(QuorumError.NoLeader, $"the state of {node.Name} differs from that of other members; use another member", CanWait: false)
             : null;
 
     private bool IsServing(MemberId member) => _answers.GetValueOrDefault(member).IsServing;
@@ -130,9 +130,9 @@ internal sealed class StateRepair(DutyContext context) : IDuty
         }
 
         var problem = new NodeProblem(
-            ProblemKind.StateDiffers, $"The state of {_node.Name} differs from that of other members, so it serves no clients.",
+            ProblemKind.StateDiffers, $"The state of {_node.Name} differs from that of other members, so it does not serve clients.",
             "Start any member that is down. If a majority agrees, the repair is automatic. "
-            + "Otherwise save a backup from each member, and restore the best one (docs/operate/recovery.md).");
+            + "Otherwise save a backup from each member, and restore the best one (docs/operate/corruption.md).");
         _node.View.Problems.Set(problem);
     }
 }

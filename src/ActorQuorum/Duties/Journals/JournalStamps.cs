@@ -28,7 +28,7 @@ internal sealed class JournalStamps(DutyContext context, PersistenceQuota quota)
         if (JournalPurge.Read(body) is not { Revision: > 0 } purge || purge.Revision <= _userPurge?.Revision) return null;
         if (AccessRules.CheckRoot(view.Auth, caller) is null) return null;
         if (context.Now < _userPurge?.BegunAt + s_purgePause)
-            return new(QuorumError.Overloaded, $"only root can begin more than one purge in {s_purgePause.TotalMinutes} minutes", false);
+            return new(QuorumError.Overloaded, $"only root can start more than one purge in {s_purgePause.TotalMinutes} minutes", false);
         if (AccessRules.CheckKeys(view.Auth, caller, KeyAccess.Write, purge.Keys.All) is null) _userPurge = (context.Now, view.Revision);
         return null;
     }

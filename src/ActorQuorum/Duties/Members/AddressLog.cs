@@ -55,8 +55,8 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
     {
         if (!HostAndPort.IsWildcard(configured)) return;
         logger.LogWarning(
-            "Other machines cannot dial {Configured}, so {Node} advertises {Advertised}. "
-            + "Set {Key} to the address that they should dial, and put the wildcard in {ListenKey}",
+            "Other machines cannot connect to {Configured}, so {Node} advertises {Advertised}. "
+            + "Set {Key} to the address that they should use, and put the wildcard in {ListenKey}",
             configured, options.Name, advertised.Length > 0 ? advertised : $"no {kind} address",
             $"cluster.members.{options.Name}.{kind}", listenKey);
     }
@@ -65,7 +65,7 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
     {
         if (options.PeerDialAddresses.Count == 0) return;
         logger.LogInformation(
-            "{Node} dials the addresses in peers.dial instead of the stored ones: {Addresses}",
+            "{Node} connects to the addresses in peers.dial instead of the stored addresses: {Addresses}",
             options.Name, string.Join(", ", options.PeerDialAddresses.Select(pair => $"{pair.Key}={pair.Value}")));
         var names = view.Members.Select(member => member.Name).ToList();
         foreach (var unknown in options.PeerDialAddresses.Keys.Except(names))
@@ -82,7 +82,7 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
         var configured = options.Members.Select(member => member.Name).ToList();
         if (configured.All(names.Contains) && (!isFounder || names.Count == configured.Count)) return;
         logger.LogInformation(
-            "The configuration of {Node} lists {Configured}, but the stored members are {Stored}. The stored members count. "
+            "The configuration of {Node} lists {Configured}, but the stored members are {Stored}. The stored membership takes precedence. "
             + "Keep the names in cluster.members as they are, and use `aq member add` or `aq member remove` to change the members",
             options.Name, string.Join(", ", configured), string.Join(", ", names));
     }
@@ -93,14 +93,15 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
         var name = isSelf ? options.Name : view.FirstMembers.FirstOrDefault(first => first.Id == member.Id)?.Name ?? stored.Name;
         if (options.Members.FirstOrDefault(other => other.Name == name) is not { } configured) yield break;
         if (Differs(configured.PeerAddress, stored.PeerAddress))
-            yield return Describe("peer", configured.PeerAddress, stored.PeerAddress, "Without peers.dial, members dial the stored one");
+            yield return Describe("peer", configured.PeerAddress, stored.PeerAddress,
+                "Without peers.dial, members connect to the stored address");
         if (!(isSelf && options.ReportsClientAddress) && Differs(configured.ClientAddress, stored.ClientAddress))
-            yield return Describe("client", configured.ClientAddress, stored.ClientAddress, "Clients are given the stored one");
+            yield return Describe("client", configured.ClientAddress, stored.ClientAddress, "Clients are given the stored address");
 
         string Describe(string kind, string inFile, string inLog, string effect) =>
             $"The {kind} address of {name} is {inFile} in the configuration, but {inLog} in the stored members. {effect}. "
-            + $"If it is out of date, run `aq member update {stored.Name} --{kind} {inFile}` "
-            + "(docs/operate/members.md). Otherwise, correct the configuration";
+            + $"If the stored address is out of date, run `aq member update {stored.Name} --{kind} {inFile}` "
+            + "(docs/operate/move-members.md). Otherwise, correct the configuration";
     }
 
     /// <summary>A wildcard only says where the node listens, and a port mapping may lie between it and the stored address.</summary>

@@ -9,7 +9,7 @@ namespace ActorQuorum.Duties.Members;
 internal sealed class MemberDifferences(DutyContext context) : IDuty
 {
     public const string ClockRemedy =
-        "Synchronize the clocks, for example with NTP. Certificates and log times depend on them, but the data does not.";
+        "Synchronize the clocks, for example with NTP. Certificates and log timestamps depend on them, but the data does not.";
 
     public static readonly TimeSpan MaxClockDifference = TimeSpan.FromSeconds(1);
 

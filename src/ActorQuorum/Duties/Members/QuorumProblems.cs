@@ -57,10 +57,12 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
     {
         var isIgnored = isLeaderless && _node.View.Core.CanVote && _node.GetVoters().Count(IsSilent) >= _node.GetQuorumSize();
         var description = _node.View.IsDetached ? $"{_node.Name} was removed from the cluster."
-            : isIgnored ? $"A majority ignores {_node.Name}: it was removed while it was away, or the others cannot connect to it."
+            : isIgnored ? $"A majority of the members ignores {_node.Name}: "
+                + "either it was removed while it was offline, or the other members cannot connect to it."
             : null;
-        const string Remedy = "Stop it, or add it again (docs/operate/members.md).";
-        const string Doubt = "Their logs say which. Stop it if it was removed, and repair the network or the certificates otherwise.";
+        const string Remedy = "Stop the node, or add it to the cluster again (docs/operate/members.md).";
+        const string Doubt =
+            "Check the logs of the other members. If this node was removed, stop it. Otherwise repair the network or the certificates.";
         _board.Show(ProblemKind.Removed, description, _node.View.IsDetached ? Remedy : Doubt);
         return description is not null;
     }
@@ -68,7 +70,7 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
     private void CheckVote() => _board.Show(
         ProblemKind.CannotVote,
         HasStarted && !_node.View.Core.CanVote ? $"{_node.Name} has a new data directory, and cannot vote yet." : null,
-        "Start the other members. The first start of a cluster needs all of them. Later, a majority must accept the directory.");
+        "Start the other members. A cluster's first start needs all members. After that, a majority must accept the new data directory.");
 
     private void CheckLeader(bool isLeaderless)
     {
@@ -87,15 +89,16 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
         var hasQuorum = voters.Count - missing.Count >= needed;
         _board.Show(
             ProblemKind.NoLeader, hasQuorum ? $"{start}, although a majority of the members is connected." : null,
-            "Start all voters, and follow their other problems. If the network or the disks are slow, raise election.timeout.");
+            "Start all voters, and resolve any other problems that they report. "
+            + "If the network or the disks are slow, raise election.timeout.");
 
         var names = string.Join(", ", missing.Select(Describe));
         var lack = missing.Exists(voter => _node.Reaches(voter.Id)) ? "cannot vote" : "cannot be reached";
         var recovery = time < s_recoveryDelay ? ""
-            : " Only if they are lost for good, see docs/operate/recovery.md#the-majority-is-lost. That can lose acknowledged writes.";
+            : " Only if they are permanently lost, recover the cluster (docs/operate/recovery.md), which can lose acknowledged writes.";
         _board.Show(
             ProblemKind.NoQuorum, hasQuorum ? null : $"{start}: {needed} of {voters.Count} members are needed, but {names} {lack}.",
-            $"Start the missing members, or repair the network. The cluster then continues by itself.{recovery}");
+            $"Start the missing members, or repair the network. The cluster then resumes automatically.{recovery}");
     }
 
     private bool CanVote(MemberId member) => _node.Reaches(member)
@@ -107,7 +110,7 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
         _board.Show(
             ProblemKind.MemberUnreachable,
             isReported && missing.Count > 0 ? $"{_node.Name} has no connection to {string.Join(", ", missing.Select(Describe))}." : null,
-            "Start that member, or remove it if it is gone for good. If it is running, check the network and the certificates.");
+            "Start that member, or remove it if it is permanently lost. If it is running, check the network and the certificates.");
 
         // Two followers may have had nothing to say to each other since they connected.
         if (missing.Count == 0 || context.Now < _nextQuestion || context.Core.Leader.IsNone) return;
@@ -123,8 +126,9 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
         _node.View.SpareVoters = Math.Max(0, fit - _node.GetQuorumSize());
         var isShort = isReported && _node.View.SpareVoters == 0 && voters > 1 && _node.View.Members.Count > 2;
         _board.Show(
-            ProblemKind.NoSpareVoter, isShort ? $"No more voters may fail: {fit} of {voters} are fit, and a majority is needed." : null,
-            fit < voters ? "Bring the other voters back before you stop or restart one."
-            : "Start the learner. If it does not become a voter by itself, run `aq member promote`.");
+            ProblemKind.NoSpareVoter,
+            isShort ? $"The cluster cannot tolerate another failure: {fit} of {voters} voters are healthy, and it needs a majority." : null,
+            fit < voters ? "Bring the other voters back before you stop or restart another voter."
+            : "Start the learner. If it is not promoted automatically, run `aq member promote`.");
     }
 }

@@ -20,7 +20,7 @@ internal sealed class QuotaWarnings(Replica node)
             node.View.Problems.Clear(kind);
         else
             node.View.Problems.Set(new(
-                kind, $"The store of {node.Name} takes {100 * usedBytes / Math.Max(1, quotaBytes)}% of its {quota}.",
+                kind, $"The store of {node.Name} uses {100 * usedBytes / Math.Max(1, quotaBytes)}% of its {quota}.",
                 $"Delete keys, or raise {setting} on all members."));
     }
 }

@@ -38,8 +38,10 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
         var withdraws = isDue && _node.HasFitQuorumWithout(_node.Self);
         problems.Show(
             ProblemKind.Withdrawn,
-            withdraws ? $"{_node.Name} sends its clients to the other members, because it has the problem {cause!.Kind.ToName()}." : null,
-            "Solve that problem. The member then returns by itself.");
+            withdraws
+                ? $"{_node.Name} is drained: it sends its clients to the other members, because it has the problem {cause!.Kind.ToName()}."
+                : null,
+            "Resolve that problem. The member then serves clients again automatically.");
     }
 
     /// <summary>A program that embeds this node cannot move. So its writes are refused only if they could not be answered.</summary>

@@ -87,7 +87,7 @@ internal sealed class ProcessorAvailability(
         var more = lacking.Length > NamesShown ? $" and {lacking.Length - NamesShown} more" : "";
         logger.LogWarning(
             "{Member} is running a build without the processors {Processors}. "
-            + "The leader {Node} will refuse commands for them while that member is connected",
+            + "The leader {Node} will reject commands for them while that member is connected",
             nameOf(member), string.Join(", ", lacking.Take(NamesShown)) + more, self);
         return true;
     }

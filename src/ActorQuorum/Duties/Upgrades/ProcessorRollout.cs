@@ -15,7 +15,7 @@ namespace ActorQuorum.Duties.Upgrades;
 internal sealed class ProcessorRollout(DutyContext context) : IDuty
 {
     private static readonly Hold s_awaitsUpgrade = new(
-        QuorumError.UpgradeNeeded, "a handler gives other results than on the older members; finish the upgrade", CanWait: false);
+        QuorumError.UpgradeNeeded, "a handler produces different results than on the older members; finish the upgrade", CanWait: false);
 
     private readonly ProcessorAvailability _availability = new(
         context.Node.Store.Processors, context.Node.Options.Election.Timeout,
@@ -72,7 +72,8 @@ internal sealed class ProcessorRollout(DutyContext context) : IDuty
     {
         var problem = new NodeProblem(
             ProblemKind.ProcessorChanged,
-            $"A handler of {node.Name} gives other results than that of the older leader, so all commands of processors are refused.",
+            $"A handler on {node.Name} produces different results than on the leader, which runs an older release, "
+            + "so all processor commands are rejected.",
             "Wait until this member serves clients again, and then finish the upgrade.");
         node.View.Problems.Set(problem);
     }

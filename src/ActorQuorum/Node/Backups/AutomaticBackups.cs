@@ -8,14 +8,16 @@ namespace ActorQuorum.Node.Backups;
 
 /// <summary>
 /// Takes a backup in each period, hands it to the operator's command, and reports a backup that has failed or is overdue
-/// (docs/operate/recovery.md, "Automatic backups").
+/// (docs/operate/backup.md).
 /// </summary>
 #pragma warning disable CA1001 // StopAsync cancels the token source, which has no timer.
 internal sealed class AutomaticBackups
 #pragma warning restore CA1001
 {
-    private const string Remedy = "Make backup.directory writable, with enough space, and backup.command work. The node tries again.";
-    private const string GoneRemedy = "Put them back, or restart the node to take a new one. To move backups away, use backup.command.";
+    private const string Remedy = "Make backup.directory writable, give it enough free space, and check that backup.command succeeds. "
+        + "The node retries automatically.";
+    private const string GoneRemedy =
+        "Put the backups back, or restart the node to take a new backup. To move backups elsewhere, use backup.command.";
 
     private static readonly TimeSpan s_tick = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_lookPeriod = TimeSpan.FromSeconds(30);
@@ -148,7 +150,7 @@ internal sealed class AutomaticBackups
         {
             _failure = failure.Message.TrimEnd('.');
             Interlocked.Increment(ref _failureCount);
-            _log.LogWarning("The automatic backup of {Node} has failed: {Reason}. It will be tried again.", _options.Name, _failure);
+            _log.LogWarning("The automatic backup of {Node} has failed: {Reason}. The node will retry.", _options.Name, _failure);
             return false;
         }
     }
@@ -216,7 +218,7 @@ internal sealed class AutomaticBackups
         var backup = _writer.Write(snapshot, replica, cancellationToken);
         _owners.Add(backup.Incarnation, snapshot.Origin);
         foreach (var error in Prune(backup.Revision, backup.Incarnation))
-            _log.LogWarning("{Node} cannot delete an old backup: {Reason} Delete it yourself.", _options.Name, error);
+            _log.LogWarning("{Node} cannot delete an old backup: {Reason} Delete the file manually.", _options.Name, error);
         return backup;
     }
 
@@ -272,18 +274,19 @@ internal sealed class AutomaticBackups
         if (seen.Newest is { } newest)
         {
             if (Now - newest.BegunAt <= (2 * Period) + s_firstRetry) return null;
-            var remedy = newest.BegunAt < last?.BegunAt ? $"Newer backups are gone. {GoneRemedy}" : Remedy;
+            var remedy = newest.BegunAt < last?.BegunAt ? $"Newer backups are missing. {GoneRemedy}" : Remedy;
             return new(Kind, $"The newest backup of {name} is more than twice as old as backup.period.", remedy);
         }
 
-        if (last is not null) return new(Kind, $"The backups of {name} are gone from {_folder.Directory}.", GoneRemedy);
+        if (last is not null) return new(Kind, $"The backups of {name} are missing from {_folder.Directory}.", GoneRemedy);
         return Now > Min(Period, s_maxRetry) + s_firstRetry ? new(Kind, $"{name} has no backup yet.", Remedy) : null;
     }
 
     private NodeProblem DescribeLostData(StoredBackup earlier) => new(
-        ProblemKind.BackupsOfOtherData, $"The cluster of {_options.Name} began empty, but {earlier.Path} has the data of an earlier one.",
-        "If the data was lost, restore that file with `aq snapshot restore`, or an older one if a drill has made it. "
-        + "Otherwise move it and all older backups out of backup.directory.");
+        ProblemKind.BackupsOfOtherData,
+        $"The cluster of {_options.Name} started empty, but the backup {earlier.Path} has the data of an earlier cluster.",
+        "If the data was lost, restore that file with `aq snapshot restore` (or an older backup, if a restore drill wrote that file). "
+        + "Otherwise move that file and all older backups out of backup.directory.");
 
     /// <param name="File">The backup.</param>
     /// <param name="BegunAt">The time since the start of the node. It is negative for an earlier backup.</param>

@@ -17,7 +17,7 @@ internal sealed class BackupCommand(NodeOptions options, BackupThread thread, Ti
         Dictionary<string, string?> variables = new() { ["ACTORQUORUM_CLUSTER_ID"] = $"{clusterId:x}" };
         if (isDrill) variables["ACTORQUORUM_CLUSTER"] = $"{options.ClusterName}-{clusterId:x}";
         var running = await thread.RunAsync(_script.Path, StartAsync).ConfigureAwait(false);
-        if (!await running.ConfigureAwait(false)) throw new IOException($"backup.command has not accepted {backup.Path}");
+        if (!await running.ConfigureAwait(false)) throw new IOException($"backup.command failed for {backup.Path}");
 
         // Read the program first. A start that hangs holds a lock of the runtime, which the role scripts need too.
         Task<bool> StartAsync(CancellationToken abandoned)

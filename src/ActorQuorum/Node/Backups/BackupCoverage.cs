@@ -45,7 +45,7 @@ internal sealed class BackupCoverage(NodeOptions options, Func<Replica> getRepli
         {
             node.View.Problems.Set(new(
                 ProblemKind.BackupsEnded, $"No member of the cluster of {node.Name} takes automatic backups any more.",
-                $"Set backup.directory on a member, and restart it. If you want no backups, delete {NotePath} on {node.Name}."));
+                $"Set backup.directory on a member, and restart that member. If you want no backups, delete {NotePath} on {node.Name}."));
         }
     }
 }

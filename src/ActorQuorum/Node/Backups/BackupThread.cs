@@ -49,5 +49,5 @@ internal sealed class BackupThread(TimeProvider time, CancellationToken stopping
         throw CreateError();
     }
 
-    private IOException CreateError() => new($"the disk of {_place} has not answered for {StallTimeout.TotalSeconds:0} s");
+    private IOException CreateError() => new($"the disk of {_place} has not responded for {StallTimeout.TotalSeconds:0} s");
 }

@@ -67,8 +67,9 @@ internal sealed class NodeCertificates(string node, Func<ProblemBoard> getProble
 
         var verb = first.Time < now ? "expired" : "expires";
         var remedy = ending.Exists(end => end.IsAuthority)
-            ? $"Add a new authority to {ListPaths(areAuthorities: true)} on all members. Then replace each certificate of the old one."
-            : $"Replace {ListPaths(areAuthorities: false)} with a renewed certificate, and the key with its key.";
+            ? $"Add a new CA certificate to {ListPaths(areAuthorities: true)} on all members. "
+                + "Then replace each certificate that the old CA issued."
+            : $"Replace {ListPaths(areAuthorities: false)} with a renewed certificate, and install the matching private key.";
         problems.Set(new(
             ProblemKind.CertificateExpiring, $"The certificate in {first.File.Name} of {node} {verb} at {first.Time:u}.",
             $"{remedy} The node loads the files without a restart."));

@@ -19,7 +19,7 @@ public sealed partial class QuorumBuilder
 
     /// <summary>
     /// Adds a processor, which executes your own commands. Add it on every member before you send commands to it
-    /// (docs/dotnet/store.md).
+    /// (docs/dotnet/processors.md).
     /// </summary>
     /// <param name="name">The name: 1 to 64 letters, digits, dots, dashes or underscores.</param>
     /// <param name="handler">The function that executes a command.</param>

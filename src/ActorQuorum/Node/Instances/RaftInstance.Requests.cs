@@ -75,7 +75,7 @@ internal sealed partial class RaftInstance
         {
             throw new QuorumException(
                 QuorumError.TimedOut,
-                $"the node's actors did not answer within {s_inspectionTimeout.TotalSeconds} s: the node is overloaded or stopping", e);
+                $"the node's actors did not respond within {s_inspectionTimeout.TotalSeconds} s: the node is overloaded or stopping", e);
         }
     }
 

@@ -10,7 +10,8 @@ namespace ActorQuorum.Node.Instances;
 /// </summary>
 internal static class RecoveryWatch
 {
-    private const string Remedy = "They do not share their data. Keep one. Stop and reset the other, and add it as a member.";
+    private const string Remedy =
+        "The two clusters do not share data, so keep only one. Stop and reset the nodes of the other cluster, and add them as members.";
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);
 

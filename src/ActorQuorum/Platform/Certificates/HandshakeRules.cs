@@ -59,9 +59,9 @@ internal sealed class HandshakeRules
         if (!OperatingSystem.IsLinux())
             throw fail("cannot be enforced here, only on Linux. Limit the suites in the system's TLS policy, and remove this setting.");
         var suites = names.Select(name => FindSuite(name) ?? throw fail(
-            $"has \"{name}\", which is no cipher suite. Use IANA's names, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256.")).ToList();
+            $"has \"{name}\", which is not a cipher suite. Use IANA's names, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256.")).ToList();
         var namesTls13 = suites.Exists(suite => !suite.ToString().Contains("_WITH_", StringComparison.Ordinal));
-        if (!namesTls13 && protocols == SslProtocols.Tls13) throw fail("has only suites of TLS 1.2, which the lowest version excludes.");
+        if (!namesTls13 && protocols == SslProtocols.Tls13) throw fail("has only TLS 1.2 suites, but the minimum TLS version is 1.3.");
         try
         {
             return new(namesTls13 ? suites : [.. suites, .. s_tls13Suites]);

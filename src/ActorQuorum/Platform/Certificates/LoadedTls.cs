@@ -57,7 +57,7 @@ internal sealed class LoadedTls
         if (chain.Build(member)) return new(Rules.Check(member, chain)) { Chain = ChainLink.ListAll(member, chain) };
         return new(CertificateFile.Explain(
             member, chain, "it presented a user certificate instead of a member certificate",
-            "its certificate is not signed by this cluster's certificate authority"));
+            "its certificate is not signed by this cluster's CA"));
     }
 
     private IEnumerable<CertificateEnd> ListEnds()
@@ -77,30 +77,32 @@ internal sealed class LoadedTls
         if (foreignIssuer is not null && _settings is { RevocationList: { } list, Authority: { } authority })
         {
             yield return new(
-                $"{list.Name} has a list of \"{foreignIssuer}\", which no authority in {authority.Name} has signed. "
-                + "If it has replaced the right list, only nodes that have had that one still obey it.",
-                $"Replace {list.Path} with the list of a trusted authority. If an intermediate one made it, add that to {authority.Path}.");
+                $"{list.Name} has a CRL from \"{foreignIssuer}\", which no CA in {authority.Name} has signed. "
+                + "If this CRL has replaced the correct one, only nodes that had already loaded the correct CRL still enforce it.",
+                $"Replace {list.Path} with the CRL of a trusted CA. If an intermediate CA issued the CRL, "
+                + $"add that CA's certificate to {authority.Path}.");
         }
         else if (droppedIssuer is not null && _settings.RevocationList is { } incomplete)
         {
             yield return new(
-                $"{incomplete.Name} has lost the newest list of \"{droppedIssuer}\". Only nodes that have had it still obey it.",
-                $"Put the newest lists of all authorities into {incomplete.Path}. To readmit a certificate, issue a new list.");
+                $"{incomplete.Name} no longer has the newest CRL from \"{droppedIssuer}\". "
+                + "Only nodes that had already loaded that CRL still enforce it.",
+                $"Put the newest CRLs of all CAs into {incomplete.Path}. To readmit a certificate, issue a new CRL.");
         }
 
         if (!Handshake.Fits(Certificate.TargetCertificate))
         {
             yield return new(
-                $"{_settings.Section}.cipher-suites has no suite of TLS 1.2 that fits the key of {file.Name}.",
+                $"{_settings.Section}.cipher-suites has no TLS 1.2 suite that matches the key of {file.Name}.",
                 "Add a suite with ECDSA for an EC key, or with RSA for an RSA key. Then restart the node.");
         }
 
         if (_settings.PeerHost is { } host && FindOwnRefusal(host) is { } refusal)
         {
             yield return new(
-                $"Other members will refuse {file.Name}, because it {refusal}.",
-                $"Replace {file.Path} and its key with a member's certificate for {host} from an authority in {_settings.Authority!.Path}. "
-                + "That file must have the cluster's authority.");
+                $"Other members will reject {file.Name}, because it {refusal}.",
+                $"Replace {file.Path} and its key with a member certificate for {host}, issued by a CA in {_settings.Authority!.Path}. "
+                + "The CA file must contain the cluster's CA certificate.");
         }
     }
 
@@ -111,7 +113,7 @@ internal sealed class LoadedTls
 
         // The result is kept, so it must not depend on the time.
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
-        if (!chain.Build(own)) return $"is no member's certificate from an authority in {_settings.Authority!.Name}";
+        if (!chain.Build(own)) return $"is not a member certificate from a CA in {_settings.Authority!.Name}";
         if (Rules.CheckRevocation(ChainLink.ListAll(own, chain)) is not null) return "is revoked";
         if (_listsItself && !Rules.IsAllowed(own)) return $"has no name from {_settings.Section}.allowed-common-names or allowed-hostnames";
         var canBeDialled = Uri.CheckHostName(host) != UriHostNameType.Unknown && !new HostAndPort(host, 0).HasWildcard;

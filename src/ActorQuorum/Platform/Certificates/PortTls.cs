@@ -50,7 +50,7 @@ internal sealed class PortTls : IDisposable
 
     public IEnumerable<TlsFault> Faults => new[] { _certificate.Failure, _authorities?.Failure, _lists?.Failure }.OfType<string>()
         .Select(failure => new TlsFault(
-            $"{failure.TrimEnd('.')}. The old content stays in use, but the next start would fail.",
+            $"{failure.TrimEnd('.')}. The previously loaded files stay in use, but the next start would fail.",
             "Put a complete and readable file there. The node loads it without a restart."))
         .Concat(_loaded.Faults)
         .Concat(FindEarlyUse());
@@ -105,7 +105,7 @@ internal sealed class PortTls : IDisposable
         if (start <= _time.GetUtcNow()) yield break;
         yield return new(
             $"{_settings.Certificate.Name} is not valid before {start:u}, so new connections fail until then.",
-            "Put the previous certificate back, or correct the clock. Restart no member meanwhile.");
+            "Put the previous certificate back, or correct the clock. Do not restart any member until then.");
     }
 
     private Task RefreshFilesAsync() => Task.WhenAll(

@@ -32,4 +32,5 @@ internal static class HeldFiles
 
 /// <summary>Thrown when another program does not release a file in time.</summary>
 internal sealed class FileHeldException(string path) : IOException(
-    $"Another program keeps {path} open, or it is read-only. Close that program, or exclude the folder from backups and virus scans.");
+    $"Another program keeps {path} open, or the file is read-only. "
+    + "Close that program, or exclude the folder from backups and virus scans.");

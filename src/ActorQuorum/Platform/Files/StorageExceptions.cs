@@ -6,9 +6,9 @@ namespace ActorQuorum.Platform.Files;
 internal sealed class StorageDamagedException : Storage.StorageDamagedException
 {
     public StorageDamagedException(string file, long offset, string problem)
-        : base($"The log is damaged: {file} at offset {offset}: {problem}. A crash cannot cause this damage, and acknowledged entries "
-            + "may be lost. Move the data directory away and let this node join again with an empty one, or else restore a backup. "
-            + "Do not repair the file by hand.")
+        : base($"The log is corrupt: {file} at offset {offset}: {problem}. "
+            + "A crash cannot cause this corruption, and acknowledged entries may be lost. Move the data directory away and let this node "
+            + "rejoin the cluster with an empty directory, or else restore a backup. Do not repair the file by hand.")
     {
         File = file;
         Offset = offset;
@@ -49,7 +49,7 @@ internal sealed class DiskFullException : Storage.DiskFullException
 internal sealed class SnapshotDamagedException : Storage.SnapshotDamagedException
 {
     public SnapshotDamagedException(string file, long offset, string problem)
-        : base($"The snapshot {file} is damaged at offset {offset}: {problem}. Use another copy. Nothing was changed.")
+        : base($"The snapshot {file} is corrupt at offset {offset}: {problem}. Use another copy. Nothing was changed.")
     {
         File = file;
         Offset = offset;

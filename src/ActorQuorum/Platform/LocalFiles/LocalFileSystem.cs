@@ -14,7 +14,7 @@ internal sealed class LocalFileSystem : IFileSystem
     public IReadOnlyList<string> List(string directory)
     {
         // Windows would report an invalid parameter.
-        if (OperatingSystem.IsWindows() && File.Exists(directory)) throw new DirectoryNotFoundException($"{directory} is no directory.");
+        if (OperatingSystem.IsWindows() && File.Exists(directory)) throw new DirectoryNotFoundException($"{directory} is not a directory.");
         string[] names = Directory.GetFiles(directory);
         for (int i = 0; i < names.Length; i++)
             names[i] = Path.GetFileName(names[i]);

@@ -65,7 +65,7 @@ internal static partial class MessageEncoding
     {
         if (ballot.Group != 0)
         {
-            throw new MalformedMessageException($"the constant election has no group {ballot.Group}");
+            throw new MalformedMessageException($"the broadcast election has no group {ballot.Group}");
         }
 
         return new Ballot(ballot.BodyCase switch
@@ -119,7 +119,7 @@ internal static partial class MessageEncoding
     {
         if (m.Why == Wire.JoinRefusedReason.JoinRefusedUnknown)
         {
-            throw new MalformedMessageException("a refusal has no reason");
+            throw new MalformedMessageException("a rejection has no reason");
         }
 
         return new Refusal(

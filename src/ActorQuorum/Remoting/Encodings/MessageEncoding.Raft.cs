@@ -91,7 +91,7 @@ internal static partial class MessageEncoding
         var view = m.View.Select(member => new Voter(new MemberId(member.Id), member.Incarnation)).ToImmutableArray();
         if (view.Any(member => member.Id.IsNone) || view.DistinctBy(member => member.Id).Count() != view.Length)
         {
-            throw new MalformedMessageException("a list of founding members has a duplicate member, or one without an id");
+            throw new MalformedMessageException("a list of initial members has a duplicate member, or one without an ID");
         }
 
         return new Introduction(

@@ -65,7 +65,7 @@ internal static partial class MessageEncoding
         return reply.IsValid
             ? reply
             : throw new MalformedMessageException(
-                "the answer to a request does not have exactly one of a result, a read index and an error");
+                "the response to a request does not have exactly one of a result, a read index and an error");
     }
 
     /// <summary>Decodes the processor names. Rejects unsorted names, because they are looked up by binary search.</summary>

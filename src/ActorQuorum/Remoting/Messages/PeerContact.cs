@@ -37,7 +37,7 @@ internal static class PeerContact
     /// <summary>Returns an error message, or null if the contact details are valid.</summary>
     public static string? Validate(VotingMember member) => ValidateName(member.Name) ?? member switch
     {
-        { Id.IsNone: true } => "its id is missing",
+        { Id.IsNone: true } => "its ID is missing",
         { Port: < 1 or > ushort.MaxValue } => $"the port {member.Port} is invalid",
         { BirthMs: <= 0 } => "its start time is missing",
         _ when member.Host.Length > 0 && !HostAndPort.IsHost(member.Host) => "its address is invalid",

@@ -167,7 +167,7 @@ internal sealed class PeerNames(Func<HostAndPort, Task<IPAddress[]>> resolve)
         if (_lookups.Count >= MaxLookups) _lookups.Clear();
         var lookup = _lookups.GetOrAdd(address, resolve);
         await ((Task)lookup).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!lookup.IsCompleted) throw new SocketException((int)SocketError.TryAgain, "the name server has not answered yet");
+        if (!lookup.IsCompleted) throw new SocketException((int)SocketError.TryAgain, "the name server has not responded yet");
         _lookups.TryRemove(address, out _);
         return await lookup.ConfigureAwait(false);
     }

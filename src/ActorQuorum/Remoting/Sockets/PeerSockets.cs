@@ -67,7 +67,7 @@ internal static class PeerSockets
                 socket?.Dispose();
                 (error, var reason) = cause is SocketException failure
                     ? (failure.SocketErrorCode, failure.Message.TrimEnd('.'))
-                    : (SocketError.TimedOut, "it did not answer in time");
+                    : (SocketError.TimedOut, "it did not respond in time");
                 failures.Add(address.HasName ? $"{candidate.Address} ({reason})" : reason);
             }
         }

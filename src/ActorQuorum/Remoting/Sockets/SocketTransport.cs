@@ -173,9 +173,8 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         if (!Options.IsInsecure)
         {
             throw new InsecurePeersException(
-                $"Peers need TLS at {address}, because anyone who can reach it could act as a member. "
-                + "Set akka.remote.socket.tls (docs/operate/security.md), "
-                + "or actorquorum.peers.insecure = true if only members can reach this port.");
+                $"Peers need TLS at {address}, because anyone who can reach it could act as a member. Set akka.remote.socket.tls "
+                + "(docs/operate/tls.md), or actorquorum.peers.insecure = true if only members can reach this port.");
         }
 
         _log.Warning("Peers do not use TLS: anyone who can reach {0} can join, or act as a member. Protect this port.", address);
@@ -198,7 +197,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
                 catch (SocketException cause)
                 {
                     // The process has no free file descriptors, or the other side has already disconnected.
-                    _log.Warning("Cannot accept a connection from a peer ({0}); trying again.", cause.Message);
+                    _log.Warning("Cannot accept a connection from a peer ({0}); retrying.", cause.Message);
                     await Task.Delay(100, _stopping.Token).ConfigureAwait(false);
                 }
             }

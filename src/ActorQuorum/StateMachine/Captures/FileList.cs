@@ -44,7 +44,7 @@ internal sealed record FileList(StateHead Head, RunSet Runs, KeySizes Sizes, lon
         for (var damaged = source.ReadNumber(); damaged > 0; damaged = source.ReadNumber())
         {
             var copy = source.ReadNumber();
-            if (copy == damaged || store.Files.Healed.Resolve(copy) == damaged) throw source.Damaged("a healed value is its own copy");
+            if (copy == damaged || store.Files.Healed.Resolve(copy) == damaged) throw source.Damaged("a repaired value is its own copy");
             source.OpenValueFile(copy, length: 1);
             if (restoresHealed) store.Files.Healed.Add(damaged, copy);
         }

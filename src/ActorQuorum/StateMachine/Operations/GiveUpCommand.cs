@@ -7,7 +7,7 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// <see cref="CommandKind.GiveUpValues"/> (docs/operate/recovery.md, "Give up lost values"). Its bytes are the blocked entry (8 bytes), and
+/// <see cref="CommandKind.GiveUpValues"/> (docs/operate/corruption.md). Its bytes are the blocked entry (8 bytes), and
 /// for each value its revision (8 bytes), the length of its key (4 bytes) and the key. It never has an envelope, so its prefix identifies
 /// it.
 /// </summary>

@@ -5,5 +5,5 @@ namespace ActorQuorum.StateMachine.Processors;
 /// must stop. Otherwise its state would differ from theirs.
 /// </summary>
 internal sealed class MissingProcessorException(string name, long index) : Exception(
-    $"entry {index} of the log needs the processor '{name}', which this program does not have; "
+    $"entry {index} of the log needs the processor '{name}', which this application does not have; "
     + "start the node with the same build as the other members");

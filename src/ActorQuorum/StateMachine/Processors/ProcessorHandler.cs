@@ -1,7 +1,7 @@
 namespace ActorQuorum.Processors;
 
 /// <summary>
-/// Executes a user-defined command (docs/dotnet/store.md).
+/// Executes a user-defined command (docs/dotnet/processors.md).
 /// </summary>
 /// <remarks>
 /// The leader runs the handler, and the log stores its writes and its result. The other members call it in the same order, and report a

@@ -183,8 +183,8 @@ internal sealed class Watch : IDisposable
 
     private static QuorumException TooLarge(long revision) => new(
         QuorumError.TooLarge,
-        $"the changes of revision {revision} do not fit into this member's memory; read the keys again and watch from there, "
-        + "and delete fewer keys at a time");
+        $"the changes of revision {revision} do not fit into this member's memory; "
+        + "read the keys again and watch from that read's revision, and delete fewer keys at a time");
 
     private async Task<WatchState> ReadOnThreadAsync(List<KeyVersion> changes, WatchLimits limits, ReadTurn turn)
     {

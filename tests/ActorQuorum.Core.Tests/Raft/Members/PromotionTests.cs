@@ -98,7 +98,7 @@ public sealed class PromotionTests
         leader.Propose([.. Enumerable.Range(100, 20).Select(n => (long)n)]);
         cluster.Run(TimeSpan.FromSeconds(1));
         leader.Change(9, Promote(4));
-        leader.ChangesRefused[^1].Text.ShouldContain("does not answer");
+        leader.ChangesRefused[^1].Text.ShouldContain("does not respond");
         leader.ChangesRefused.ShouldAllBe(r => r.Refusal == MembershipRefusal.LearnerNotReady);
         GetLearners(leader).ShouldBe([4]);
     }

@@ -22,7 +22,7 @@ public sealed class AutomaticBackupTests : IDisposable
         await cluster.Nodes[0].WriteAsync("before", "1");
 
         await Eventually.HoldsAsync("the doctor reports the command", async () =>
-            (await CliProcess.RunAsync("doctor", "--endpoints", cluster.Endpoints)).Output.Contains("backup.command has not accepted"));
+            (await CliProcess.RunAsync("doctor", "--endpoints", cluster.Endpoints)).Output.Contains("backup.command failed for"));
         await File.WriteAllTextAsync(gate, "");
         await Eventually.HoldsAsync("a copy has the key", async () =>
             (await CliProcess.RunAsync("snapshot", "status", copy)).Output.Contains("keys      1"));

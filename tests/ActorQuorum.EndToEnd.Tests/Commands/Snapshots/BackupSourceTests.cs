@@ -26,7 +26,7 @@ public sealed class BackupSourceTests
         foreach (var node in cluster.Nodes) await node.WaitForVoteAsync();
         await current.WriteAsync("early", "1");
         await old.WaitForValueAsync("early", "1");
-        await old.Process!.WaitForOutputAsync("has started, and serves reads");
+        await old.Process!.WaitForOutputAsync("has started and is serving reads");
         foreach (var link in links) link.Dispose();
         await Eventually.HoldsAsync("it has no leader", async () => await old.StatusAsync() is { Leader: 0 });
         await current.WriteAsync("late", "1");
@@ -43,7 +43,7 @@ public sealed class BackupSourceTests
         old.Start();
         await old.WaitForStartupAsync();
         var refused = await CliProcess.RunAsync("snapshot", "save", "-", "--endpoints", old.ClientAddress, "--timeout", "60s");
-        refused.Errors.ShouldContain("has not caught up since its start");
+        refused.Errors.ShouldContain("has not caught up since it started");
 
         // The refusal does not keep aq from the only member that has anything to give.
         await cluster.Nodes[1].KillAsync();
@@ -63,7 +63,7 @@ public sealed class BackupSourceTests
         var survivor = cluster.Nodes[0];
         await cluster.StartAsync();
         await survivor.WriteAsync("key", "1");
-        await survivor.Process!.WaitForOutputAsync("has started, and serves reads");
+        await survivor.Process!.WaitForOutputAsync("has started and is serving reads");
         await cluster.Nodes[1].KillAsync();
         await Eventually.HoldsAsync("it has no leader", async () => await survivor.StatusAsync() is { Leader: 0 });
         using var hung = new TcpListener(IPAddress.Loopback, 0);

@@ -152,7 +152,7 @@ public sealed class SnapshotSendingTests
         _rig.Advance(TimeSpan.FromSeconds(1));
         ReportDamaged(offer);
         Failures.ShouldBe(1);
-        _rig.Log.Errors.ShouldHaveSingleItem().ShouldContain("is damaged on disk");
+        _rig.Log.Errors.ShouldHaveSingleItem().ShouldContain("is corrupt on disk");
         _rig.Files.ShouldHaveSingleItem("the only snapshot is kept until there is a new one");
         _rig.TakeSent();
 

@@ -41,7 +41,7 @@ export async function toName(text) {
 export function openValue(value, format = '\x01') {
   let at = 0;
   const take = (/** @type {number} */ length) => {
-    if (value[0] !== format || at + length > value.length) throw new Error('A stored value is damaged, or has a newer format.');
+    if (value[0] !== format || at + length > value.length) throw new Error('A stored value is corrupt, or has a newer format.');
     return value.slice(at, at += length);
   };
   const number = () => {

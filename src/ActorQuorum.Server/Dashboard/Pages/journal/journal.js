@@ -118,7 +118,7 @@ export function open(page, parameters) {
   function showIds(found) {
     const rows = found.map(row =>
       [link(row.id, {id: row.id, name: toParameter(row.name)}), row.highest, count(row.writes), count(row.snapshots)]);
-    fill(ids, createTable(['Id', 'Highest sequence number', 'Stored writes', 'Snapshots'], rows),
+    fill(ids, createTable(['Persistence ID', 'Highest sequence number', 'Stored writes', 'Snapshots'], rows),
       idsAfter && createButton('First ids', () => idsAfter = ''),
       found.length === pageSize && createButton('More ids', () => idsAfter = found[pageSize - 1].name));
   }
@@ -131,7 +131,7 @@ export function open(page, parameters) {
       event?.tags.map(text => link(text, {tag: text})),
       event ? createPayload(event) : damage,
     ]);
-    fill(events, createTable([...id === null ? ['Offset', 'Id'] : [], 'Number', 'Time', 'Tags', 'Event'], rows),
+    fill(events, createTable([...id === null ? ['Offset', 'Persistence ID'] : [], 'Number', 'Time', 'Tags', 'Event'], rows),
       before && createButton('Newest', () => before = null),
       found.length === pageSize && createButton('Older', () => before = found[pageSize - 1]));
   }

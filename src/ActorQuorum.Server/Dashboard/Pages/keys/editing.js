@@ -28,7 +28,7 @@ export async function createKey(folder) {
 export function removeKey(entry) {
   return confirm('Delete the key?', [
     element('p', {class: 'mono'}, nameNodes(entry.key)),
-    element('p', null, 'The key will be deleted immediately, even if programs are still using it.'),
+    element('p', null, 'The key will be deleted immediately, even if applications are still using it.'),
   ], {
     label: 'Delete',
     danger: true,

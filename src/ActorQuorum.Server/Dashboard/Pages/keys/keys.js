@@ -91,7 +91,7 @@ export function open(root, parameters) {
       return isBusy ? 0 : reconnectSeconds;
     } catch (error) {
       if (signal.aborted) throw error;
-      say(isDenied(error) ? 'refused' : 'not connected', 'warn');
+      say(isDenied(error) ? 'access denied' : 'not connected', 'warn');
       fill(problem, ...isDenied(error)
         ? [element('p', null, 'You do not have permission to read all of these keys.'), await readableRanges()]
         : [element('p', {class: 'error'}, error.message), element('button', {onclick: read}, 'Try again')]);

@@ -111,7 +111,7 @@ function revokeLock(lock) {
   return confirm('Revoke the lock?', [
     element('p', null, element('strong', null, nameNodes(lock.name)),
       lock.count > 1 ? ' will pass to the next waiting client.' : ' will be released.'),
-    element('p', null, 'The holder will not notice immediately. For a few seconds, two programs may both act as the holder.'),
+    element('p', null, 'The holder will not notice immediately. For a few seconds, two clients may both act as the holder.'),
     others > 0 && element('p', null,
       `This revokes the holder's lease, and also deletes its ${others.toLocaleString('en')} other ${others === 1 ? 'key' : 'keys'}.`),
   ], {label: 'Revoke the lock', danger: true, run: () => ask('v3/lease/revoke', {ID: lock.lease.id})});

@@ -42,17 +42,17 @@ const kinds = {
       : `tells ${to} that their logs differ at entry ${sent.index}.`,
   },
   Heartbeat: {topic: 'heartbeat', label: () => 'alive', text: (_, to) => `sends a heartbeat to ${to}.`},
-  HeartbeatReply: {topic: 'heartbeat', label: () => 'ok', text: (_, to) => `answers the heartbeat of ${to}.`},
+  HeartbeatReply: {topic: 'heartbeat', label: () => 'ok', text: (_, to) => `responds to the heartbeat of ${to}.`},
   Introduction: {topic: 'other', label: () => 'hello', text: (_, to) => `introduces itself to ${to}.`},
   RequestBatch: {
     topic: 'other',
-    label: sent => sent.count ? 'request' : 'answer',
+    label: sent => sent.count ? 'request' : 'response',
     text: (sent, to) => sent.count
       ? `forwards ${sent.count === 1 ? 'a request' : `${sent.count} requests`} to ${to}.`
-      : `answers forwarded requests from ${to}.`,
+      : `responds to forwarded requests from ${to}.`,
   },
   Forward: {topic: 'other', label: () => 'request', text: (_, to) => `forwards a client's request to ${to}.`},
-  ForwardReply: {topic: 'other', label: () => 'answer', text: (_, to) => `answers a forwarded request from ${to}.`},
+  ForwardReply: {topic: 'other', label: () => 'response', text: (_, to) => `responds to a forwarded request from ${to}.`},
   SnapshotOffer: {topic: 'log', label: () => 'snapshot', text: (_, to) => `offers a snapshot to ${to}.`},
   SnapshotChunk: {topic: 'log', label: () => 'snapshot', text: (_, to) => `sends a part of a snapshot to ${to}.`},
   SnapshotProgress: {topic: 'log', label: () => 'received', text: (_, to) => `tells ${to} how much of the snapshot it has.`},

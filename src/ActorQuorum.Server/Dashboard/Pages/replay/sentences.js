@@ -25,12 +25,12 @@ const topicsByEvent = {role: 'election', vote: 'election', log: 'log', commit: '
 
 /** Injected faults and operator actions, keyed by the names passed to RunRecorder.Disturbed. */
 const faults = {
-  'hand-over': node => `${node} is asked to hand over its leadership.`,
+  'hand-over': node => `${node} is asked to transfer its leadership.`,
   'stop': node => `${node} is asked to stop.`,
   'flush-fails': node => `The next write to the disk of ${node} will fail.`,
   'full-disk': node => `The disk of ${node} is nearly full.`,
   'flip-bit': node => `A bit flips in the memory of ${node}.`,
-  'damage-values': node => `A value file of ${node} is damaged.`,
+  'damage-values': node => `A value file of ${node} is corrupted.`,
   'hung-disk': node => `The disk of ${node} hangs.`,
   'old-copy': node => `An older copy replaces the data directory of ${node}.`,
   'stalled-actor': node => `An actor of ${node} stalls.`,
@@ -93,7 +93,7 @@ function roleText({node, role, was, term, leader, cause, other, silence, votes})
         ? `${node} has heard nothing from ${other} for ${milliseconds(silence)}. It asks whether it could win an election.`
         : `${node} has no leader. It asks whether it could win an election.`;
     case 'PreVotesWon': return `${node} could win, and becomes a candidate in term ${term}.`;
-    case 'HandedOver': return `${node} becomes a candidate in term ${term}, because the leader hands over to it.`;
+    case 'HandedOver': return `${node} becomes a candidate in term ${term}, because of a leadership transfer.`;
     case 'VotesWon': return `${node} leads term ${term}, with the votes of ${formatList(votes)}.`;
     case 'ElectionLost': return `${node} does not get a majority.`;
     case 'LeaderHeard': return `${node} follows ${leader}, the leader of term ${term}.`;
@@ -101,7 +101,7 @@ function roleText({node, role, was, term, leader, cause, other, silence, votes})
     case 'Detached': return `${node} is no longer a member, and steps down.`;
     case 'HigherTerm':
       return was === 'Follower' ? null
-        : `${node} hears of term ${term} from ${other}, and ${was === 'Leader' ? 'steps down' : 'gives up its election'}.`;
+        : `${node} hears of term ${term} from ${other}, and ${was === 'Leader' ? 'steps down' : 'abandons its election'}.`;
     default: return `${node} is now ${role} in term ${term}.`;
   }
 }
