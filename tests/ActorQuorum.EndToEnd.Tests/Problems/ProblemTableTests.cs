@@ -17,19 +17,19 @@ public sealed class ProblemTableTests(RowRuns runs, ITestOutputHelper output) : 
         ProblemTable.Rows.Select(row => row.Kind).ShouldBe(Enum.GetValues<ProblemKind>(), ignoreOrder: true);
 
     [Fact]
-    public void The_troubleshooting_page_has_each_kind_with_the_remedy_of_its_row()
+    public void The_reference_page_has_each_kind_with_its_severity_and_the_remedy_of_its_row()
     {
-        var remedies = File.ReadLines(Path.Combine(Repository.Root, "docs", "operate", "troubleshooting.md"))
-            .SkipWhile(line => line != "## Problems").Skip(1).TakeWhile(line => !line.StartsWith('#'))
+        var documented = File.ReadLines(Path.Combine(Repository.Root, "docs", "reference", "problems.md"))
             .Where(line => line.StartsWith("| `", StringComparison.Ordinal))
             .Select(line => line.Split('|', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
-            .ToDictionary(cells => cells[0].Trim('`'), cells => cells[^1]);
+            .ToDictionary(cells => cells[0].Trim('`'), cells => (Severity: cells[1], Remedy: cells[^1]));
 
-        remedies.Keys.ShouldBe(ProblemTable.Rows.Select(row => row.Name), ignoreOrder: true);
+        documented.Keys.ShouldBe(ProblemTable.Rows.Select(row => row.Name), ignoreOrder: true);
         foreach (var row in ProblemTable.Rows)
         {
             row.Remedy.ShouldNotBeEmpty(row.Name);
-            RemoveMarkup(remedies[row.Name]).ShouldContain(RemoveMarkup(row.Remedy), Case.Insensitive, row.Name);
+            documented[row.Name].Severity.ShouldBe(DescribeSeverity(row.Kind), row.Name);
+            RemoveMarkup(documented[row.Name].Remedy).ShouldContain(RemoveMarkup(row.Remedy), Case.Insensitive, row.Name);
         }
     }
 
@@ -43,6 +43,14 @@ public sealed class ProblemTableTests(RowRuns runs, ITestOutputHelper output) : 
     [Trait("Length", "long")]
     public async Task A_slow_problem_shows_everywhere_until_its_remedy_is_followed(string kind) =>
         output.WriteLine($"{kind} took {await runs.WaitAsync(kind, isLong: true)}.");
+
+    private static string DescribeSeverity(ProblemKind kind)
+    {
+        // The NOSPACE alarm fails /health in place of its problem.
+        var severity = kind == ProblemKind.NoSpace ? Severity.Unhealthy : kind.GetSeverity();
+        var name = severity switch { Severity.NotReady => "not ready", Severity.Unhealthy => "unhealthy", _ => "warning" };
+        return kind.MakesUnfit() ? $"{name}, drains" : name;
+    }
 
     private static string RemoveMarkup(string text) => Regex.Replace(text, @"[`\[]|\]\([^)]*\)", "");
 }
