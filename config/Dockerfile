@@ -1,4 +1,4 @@
-# Build from the root of the repository (docs/operate/deploy.md):
+# Build from the root of the repository (docs/operate/docker.md):
 #
 #   docker build -f config/Dockerfile -t actorquorum .
 
@@ -8,7 +8,7 @@ ARG TARGETARCH
 WORKDIR /source
 COPY . .
 
-# The image has a linker only for its own architecture. For another one, aq contains the .NET runtime instead.
+# The SDK image can link native code only for its own architecture, so a build for another one bundles the .NET runtime instead.
 RUN dotnet publish src/ActorQuorum.Cli -c Release -a "$TARGETARCH" -p:Standalone=true -o /out \
     -p:Native="$([ "$TARGETARCH" = "$BUILDARCH" ] && echo true)"
 
@@ -24,10 +24,10 @@ USER 1654:1654
 WORKDIR /var/lib/actorquorum
 VOLUME /var/lib/actorquorum
 
-# Clients, and other members.
+# The client port and the peer port.
 EXPOSE 2391 7101
 
-# aq finds the node through the container's variables.
+# aq reads the node's address from the container's environment variables.
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["aq", "health", "--ready"]
 ENTRYPOINT ["aq"]
 CMD ["run"]

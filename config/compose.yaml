@@ -1,4 +1,4 @@
-# Three members on one machine (docs/operate/deploy.md):
+# Three members on one machine (docs/operate/docker.md):
 #
 #   docker compose -f config/compose.yaml up --build --wait
 #
@@ -7,7 +7,7 @@ name: actorquorum
 
 x-container: &container
   image: actorquorum
-  # Never take an image with this name from a registry.
+  # Never pull an image with this name from a registry.
   pull_policy: never
   read_only: true
   cap_drop: [ALL]
@@ -19,7 +19,7 @@ x-node: &node
     certs: { condition: service_completed_successfully }
   restart: unless-stopped
   stop_grace_period: 30s
-  # The default storage.quota follows this limit.
+  # The default storage.quota is derived from this limit.
   mem_limit: 1g
 
 x-settings: &settings
@@ -30,7 +30,7 @@ x-settings: &settings
   ACTORQUORUM__CLUSTER__MEMBERS__N2__CLIENT: n2:2391
   ACTORQUORUM__CLUSTER__MEMBERS__N3__PEER: n3:7101
   ACTORQUORUM__CLUSTER__MEMBERS__N3__CLIENT: n3:2391
-  # Enable this after the first start. A member with an empty disk then always joins, and never founds a cluster.
+  # Uncomment this after the first start, so that a member with an empty disk rejoins and never bootstraps a new cluster.
   # ACTORQUORUM__CLUSTER__JOIN: n1:2391,n2:2391,n3:2391
   ACTORQUORUM__PEERS__LISTEN: 0.0.0.0:7101
   ACTORQUORUM__SERVER__LISTEN: 0.0.0.0:2391

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Restarts the pods that have an older template, one at a time. Run it after each change to the StatefulSet of kubernetes.yaml.
-# It uses evictions, so the disruption budget keeps the quorum, also while a machine is drained. You can interrupt and repeat it.
+# It uses evictions, so that the disruption budget protects the quorum even while a machine is drained. It is safe to interrupt and rerun.
 # Usage: kubernetes-update.sh NAMESPACE [OPTIONS OF KUBECTL]
 # MAX_WAIT_SECONDS limits the wait for each pod. The default is 900.
 set -euo pipefail
@@ -33,7 +33,7 @@ while true; do
   pods=$(list_pods)
   ready=$(awk '$3 == "True" && $4 == "<none>" { count++ } END { print count + 0 }' <<<"$pods")
 
-  # A pod that is not ready goes first, because the change may be its repair.
+  # A pod that is not ready is restarted first, because the change may be what fixes it.
   next=$(awk -v new="$revision" 'NF && $2 != new && $3 != "True" && $4 == "<none>" { print $1; exit }' <<<"$pods")
   if [ "$generation" != "$observed" ]; then
     reason="the controller has not seen the change"

@@ -1,6 +1,6 @@
-# Three members in Kubernetes. docs/operate/deploy.md shows how to set the image, and how to create the secret actorquorum-peers.
+# Three members in Kubernetes. docs/operate/kubernetes.md shows how to set the image and create the secret actorquorum-peers.
 
-# The address for clients. It leads only to members that are ready.
+# The address for clients. It routes only to members that are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,7 +10,7 @@ spec:
   ports:
     - { name: client, port: 2391, targetPort: client }
 ---
-# Gives each pod a name. Members must find each other before they can be ready.
+# Gives each pod a DNS name, even while it is not ready, because members must reach each other in order to become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -32,7 +32,7 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: actorquorum }
 ---
-# Clients need no password until you add users. So only pods and namespaces with the label actorquorum-client=true get access.
+# Clients need no password until you add users, so only pods and namespaces with the label actorquorum-client=true get access.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -68,7 +68,7 @@ spec:
   # A single member never becomes ready, so the pods must not wait for each other.
   podManagementPolicy: Parallel
   # With Parallel, a rolling update can stop a pod while another one is down, and it ignores the disruption budget.
-  # So a change restarts nothing by itself. Run kubernetes-update.sh after it.
+  # With OnDelete, a change restarts no pod by itself, so run kubernetes-update.sh after each change.
   updateStrategy: { type: OnDelete, rollingUpdate: null }
   minReadySeconds: 5
   selector:
@@ -114,7 +114,7 @@ spec:
             - { name: ACTORQUORUM__CLUSTER__MEMBERS__2__NAME, value: actorquorum-2 }
             - { name: ACTORQUORUM__CLUSTER__MEMBERS__2__PEER, value: "actorquorum-2.actorquorum-members:7101" }
             - { name: ACTORQUORUM__CLUSTER__MEMBERS__2__CLIENT, value: "actorquorum-2.actorquorum-members.$(NAMESPACE).svc:2391" }
-            # Enable this after the first start. A member with an empty disk then always joins, and never founds a cluster.
+            # Uncomment this after the first start, so that a member with an empty disk rejoins and never bootstraps a new cluster.
             # - { name: ACTORQUORUM__CLUSTER__JOIN, value: "actorquorum.$(NAMESPACE).svc:2391" }
             - { name: ACTORQUORUM__PEERS__LISTEN, value: "0.0.0.0:7101" }
             - { name: ACTORQUORUM__SERVER__LISTEN, value: "0.0.0.0:2391" }
@@ -139,7 +139,7 @@ spec:
           # Gives the service time to stop sending new connections to this pod.
           lifecycle:
             preStop: { exec: { command: [sleep, "3"] } }
-          # The default storage.quota follows the memory limit. A processor limit would delay heartbeats.
+          # The default storage.quota is derived from the memory limit. There is no CPU limit, because throttling delays heartbeats.
           resources:
             requests: { cpu: 250m, memory: 1Gi }
             limits: { memory: 1Gi }

@@ -116,7 +116,7 @@ public sealed partial class KubernetesTests
     /// <summary>Follows the guide: runs its <c>aq certs</c> command, and puts the files that it names into the secret.</summary>
     private static async Task CreateSecretAsync(ContainerNetwork network)
     {
-        var commands = new Page("docs/operate/deploy.md").Blocks.SelectMany(block => block.Commands).ToList();
+        var commands = new Page("docs/operate/kubernetes.md").Blocks.SelectMany(block => block.Commands).ToList();
         var create = commands.Single(command => command.Contains($"secret generic {s_pod.Text("volumes/0/secret/secretName")} "));
         var copies = SecretFile().Matches(create).Select(file =>
             $"install -m 440 -g {s_pod.Text("securityContext/fsGroup")} {file.Groups["path"]} ../secret/{file.Groups["key"]}");

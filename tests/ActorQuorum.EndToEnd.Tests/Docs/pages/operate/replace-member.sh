@@ -1,0 +1,37 @@
+# shellcheck shell=bash
+cp hocon-2 n4.conf
+steady_leader cluster.conf n4.conf
+change_members() { when_settled aq member "$@" && cat change.log; }
+replace 'aq member ' 'change_members '
+lose() { stop "$1"; rm -r "data/$1"; when_ready can_write; }
+nodes n1 n2 n3
+when_ready aq put greeting hello
+eventually aq health
+
+# An initial member also rejoins without cluster.join.
+lose n3
+nodes n3
+eventually aq health
+
+lose n3
+run 'aq status' leader
+cat hocon-1 >>cluster.conf
+start '-n n3' n3 'follows|is the leader'
+eventually aq health
+can_lose_a_voter() { aq status |& grep 'voters that may fail: 1'; }
+eventually can_lose_a_voter
+run 'aq status' 'voters that may fail: 1'
+when_ready aq get greeting --endpoints 127.0.0.1:2393
+expect hello
+
+lose n3
+start n4.conf n4 'follows|is the leader'
+eventually has_no_learner
+eventually aq health --endpoints 127.0.0.1:2391,127.0.0.1:2392,127.0.0.1:2394
+run 'aq health'
+
+# A member that was added later rejoins with --join instead of the setting.
+lose n4
+sed -i '/join =/d' n4.conf
+spawn n4 'aq run -c n4.conf --join 127.0.0.1:2391'
+ready n4

@@ -1,0 +1,19 @@
+# shellcheck shell=bash
+one_node
+when_ready aq put greeting hello
+aq snapshot save backup.snap
+stop n1
+rm -r data
+cp config/cluster.conf .
+add_join cluster.conf
+for name in n1 n2 n3; do run "-n $name" 'n1, n2, n3'; done
+nodes n1 n2 n3
+when_ready aq get greeting
+expect hello
+
+# A member of the restored cluster rejoins with an empty disk.
+eventually aq health
+stop n3
+rm -r data/n3
+when_ready can_write
+nodes n3
