@@ -32,7 +32,7 @@ public class FencingTests(ITestOutputHelper output)
 
     private static void DeliverDuringPause(SimulatedCluster cluster, Worker deliver)
     {
-        var warehouse = new Warehouse();   // the test owns it, so no fault affects it
+        var warehouse = new Warehouse();   // outside the simulation, so faults do not affect it
         cluster.RunUntilLeader();
         var ann = cluster.StartProgram("ann", WorkAsync);
         var bob = cluster.StartProgram("bob", WorkAsync);

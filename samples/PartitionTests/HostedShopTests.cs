@@ -1,3 +1,4 @@
+// Runs two replicas of the application under partitions, pauses and crashes.
 using ActorQuorum.TestKit.Hosting;
 using ActorQuorum.TestKit.Searches;
 using Xunit;
@@ -9,7 +10,7 @@ public class HostedShopTests
     [Fact]
     public void Each_order_is_booked_once() => FaultSearch.Run((cluster, faults) =>
     {
-        var inbox = new OrderInbox([1, 2, 3]);   // the test owns it, so no fault affects it
+        var inbox = new OrderInbox([1, 2, 3]);   // outside the simulation, so faults do not affect it
         cluster.StartHost("ann", builder => builder.AddShop(inbox));
         cluster.StartHost("bob", builder => builder.AddShop(inbox));
 

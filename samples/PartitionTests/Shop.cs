@@ -1,3 +1,4 @@
+// The application under test: a leader service takes orders from an inbox and books them with a persistent actor.
 using ActorQuorum.AkkaHosting;
 using ActorQuorum.Stores;
 using Akka.Actor;
@@ -8,7 +9,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace PartitionTests;
 
-/// <summary>The registrations that Program.cs and the test share.</summary>
+/// <summary>The service registrations, which both the application's Program.cs and the test call.</summary>
 internal static class Shop
 {
     public static void AddShop(this IHostApplicationBuilder builder, OrderInbox inbox) => builder.AddQuorumClient("quorum").Services
@@ -18,7 +19,7 @@ internal static class Shop
         .AddLeaderHostedService<Bookkeeper>();
 }
 
-/// <summary>Stands for a message broker, which delivers an order until it is confirmed.</summary>
+/// <summary>A fake message broker with at-least-once delivery: it keeps each order until the order is confirmed.</summary>
 internal sealed record OrderInbox(List<int> Orders)
 {
     public int[] Booked { get; private set; } = [];
@@ -58,7 +59,7 @@ internal sealed class Ledger : ReceivePersistentActor
         Recover<int>(_booked.Add);
         Command<int>(order =>
         {
-            if (!_booked.Contains(order)) Persist(order, _booked.Add);   // an order can come again after a fault
+            if (!_booked.Contains(order)) Persist(order, _booked.Add);   // a fault can cause an order to be redelivered
             DeferAsync(order, _ => Sender.Tell(_booked.ToArray()));
         });
     }

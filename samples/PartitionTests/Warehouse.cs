@@ -1,6 +1,6 @@
 namespace PartitionTests;
 
-/// <summary>A database outside the cluster. It refuses a write with a lower fencing token than the highest that it has seen.</summary>
+/// <summary>A fake external database that rejects a write whose fencing token is lower than the highest token it has seen.</summary>
 internal sealed class Warehouse
 {
     private long _highestToken;

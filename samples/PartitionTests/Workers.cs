@@ -2,12 +2,12 @@ using ActorQuorum.Locks;
 
 namespace PartitionTests;
 
-/// <summary>The code under test. It adds one item to the stock, under a lock. It knows nothing about the simulator.</summary>
+/// <summary>The code under test, which adds one item to the stock while it holds a lock. It does not depend on the TestKit.</summary>
 internal static class Workers
 {
     private static readonly TimeSpan s_unloading = TimeSpan.FromMilliseconds(300);
 
-    /// <summary>The bug: a paused process loses its lock, and writes an old number when it resumes.</summary>
+    /// <summary>Contains a bug: a paused process loses its lock, and overwrites the stock with a stale value when it resumes.</summary>
     public static async Task<bool> DeliverWithoutTokenAsync(QuorumLocks locks, Warehouse warehouse, TimeProvider time)
     {
         await using var held = await locks.AcquireAsync("stock");

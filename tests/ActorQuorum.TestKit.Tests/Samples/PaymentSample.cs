@@ -2,7 +2,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Tests.Samples;
 
-// docs/dotnet/testing.md shows this code. A docs test checks that both are the same.
+// docs/testing/actors.md shows this code. A docs test checks that both are the same.
 public sealed class PaymentSample
 {
     private static void PayDuringFaults<TAccount>(ActorSimulation simulation)
