@@ -1,0 +1,4 @@
+# shellcheck shell=bash
+# This checks only the commands. RollingUpgradeTests follows the whole procedure with the builds of earlier releases.
+replace 10.0.0.1:2391,10.0.0.2:2391,10.0.0.3:2391 127.0.0.1:2391
+one_node
