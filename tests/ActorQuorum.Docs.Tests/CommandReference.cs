@@ -68,7 +68,8 @@ internal static class CommandReference
         if (isClient) options.RemoveAll(option => clientOptions.Exists(client => GetRow(client) == GetRow(option)));
 
         yield return $"\n### `{name}`\n\n```text\n{string.Join('\n', UsageSyntax.GetUsages(command))}\n```\n";
-        yield return Wrap(Escape(command.Description ?? "") + (isClient ? " Takes the [client options](#client-options)." : ""));
+        yield return Wrap(Escape(command.Description ?? ""));
+        if (isClient) yield return "The command takes the [client options](#client-options).";
         var arguments = command.Arguments.Select(argument => GetRow(UsageSyntax.GetLabel(argument), UsageSyntax.Describe(argument)));
         var subcommands = UsageSyntax.GetSubcommands(command)
             .Select(subcommand => $"| {GetLink(subcommand, subcommand.Name)} | {Escape(UsageSyntax.GetSummary(subcommand))}. |");

@@ -76,7 +76,7 @@ internal static class VoteCommand
 
     private static readonly Option<string> Minority = new("--on-minority")
     {
-        Description = "What to do without a majority: exit with code 4, or wait and rejoin when a majority is available again.",
+        Description = "The reaction to losing the majority: exit with code 4, or wait and rejoin when a majority is available again.",
         HelpName = "exit|wait", DefaultValueFactory = _ => "exit",
     };
 
