@@ -40,7 +40,7 @@ Copy-Item src/Package/icon.png $stage
 
 # The navigation follows the tables of the manual's first page.
 $contents = switch -Regex -File docs/README.md {
-    '^\| ([\w.]+) \| \|' { "- name: $($Matches[1])", '  expanded: true', '  items:' }
+    '^\| ([\w. ]+) \| \|' { "- name: $($Matches[1])", '  items:' }
     '^\| \[(.+?)\]\((.+?)\)' { "  - { name: `"$($Matches[1].Replace('`', ''))`", href: $($Matches[2]) }" }
 }
 Write-Staged docs/toc.yml $contents

@@ -30,7 +30,7 @@ internal static class BankApi
                 : Reply(StatusCodes.Status422UnprocessableEntity, "refused, because the balance is too low"));
         });
 
-        // Gives the journal a further cluster (docs/dotnet/journal-clusters.md).
+        // Gives the journal a further cluster (docs/journal/multiple-clusters.md).
         app.MapPut("/journal/{name}", async (string name, string endpoints, ActorSystem system, CancellationToken aborted) =>
         {
             try

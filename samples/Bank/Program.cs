@@ -1,4 +1,4 @@
-// A bank with sharded, persistent accounts on three processes. It needs no database and no seed nodes (docs/dotnet/persistence.md).
+// A bank with sharded, persistent accounts on three processes. It needs no database and no seed nodes (docs/journal/bank.md).
 // dotnet run --project samples/Bank
 using ActorQuorum.AkkaHosting;
 using ActorQuorum.Configuration;

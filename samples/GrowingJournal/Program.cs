@@ -1,4 +1,5 @@
-// A journal grows from one cluster to three, while accounts persist and four workers share a projection (docs/dotnet/journal-clusters.md).
+// A journal grows from one cluster to three, while accounts persist and four workers share a projection
+// (docs/journal/multiple-clusters.md).
 // dotnet run --project samples/GrowingJournal
 using ActorQuorum;
 using ActorQuorum.AkkaHosting;

@@ -1,4 +1,4 @@
-// A web service whose replicas share settings, cookies, locks and one background job. docs/dotnet/service.md explains it.
+// A web service whose replicas share settings, cookies, locks and one background job. docs/dotnet/client.md introduces it.
 using System.Security.Claims;
 using ActorQuorum;
 using ActorQuorum.Client;

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Cli.Nodes;
 
-/// <summary>Runs a node for the service manager of Windows (docs/operate/platforms.md).</summary>
+/// <summary>Runs a node for the service manager of Windows (docs/operate/windows.md).</summary>
 internal static class WindowsService
 {
     /// <summary>How long a stop may take, with the drain and the role scripts.</summary>

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Records;
 
-/// <summary>Logs slow and very large requests, with their caller, keys and stages (docs/operate/logs.md, "Slow requests").</summary>
+/// <summary>Logs slow and very large requests, with their caller, keys and stages (docs/reference/logging.md, "Slow requests").</summary>
 internal sealed class SlowRequestLog : IDisposable
 {
     private const int MaxKindsPerMinute = 20;

@@ -9,7 +9,7 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.Duties.Alarms;
 
 /// <summary>
-/// Keeps the store small enough for the smallest disk of the cluster (docs/operate/sizing.md, "The size of the disk"). Each member tells
+/// Keeps the store small enough for the smallest disk of the cluster (docs/reference/capacity.md, "Disk space"). Each member tells
 /// all others its <see cref="DiskGauge.LimitBytes"/>, so that a later leader also knows the limit of a member that is down.
 /// Other files on a disk lower the cluster's limit only if no majority has more room.
 /// </summary>

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Platform.Files;
 
 /// <summary>
-/// The file descriptors of a process (docs/operate/sizing.md, "File descriptors"). Storage reserves its bounded needs, and a
+/// The file descriptors of a process (docs/reference/capacity.md, "File descriptors"). Storage reserves its bounded needs, and a
 /// connection is accepted only if those stay free. The use by the runtime and the program is measured. Any thread can use it.
 /// </summary>
 /// <param name="limit">The most descriptors that the process can open.</param>

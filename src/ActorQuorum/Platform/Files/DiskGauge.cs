@@ -20,7 +20,7 @@ internal enum DiskSpace
 internal readonly record struct DiskUse(long OwnBytes, long FileBytes, long StoreBytes);
 
 /// <summary>
-/// The account of a node's disk (docs/operate/sizing.md, "The size of the disk"). It measures the free space, and derives how large the
+/// The account of a node's disk (docs/reference/capacity.md, "Disk space"). It measures the free space, and derives how large the
 /// store may grow. Only the StorageActor measures. Any thread can read the properties.
 /// </summary>
 internal sealed class DiskGauge(IFileSystem files, string directory, long reserveBytes, TimeProvider time)
