@@ -4,7 +4,7 @@ transfer_returns() {
 }
 
 output=$(binaries)
-replace 'dotnet run --project samples/Bank' "dotnet '${output%/tests/*}/samples/Bank/bin/${output##*/bin/}Bank.dll'"
+replace 'dotnet run --project samples/Bank' "dotnet '$(repository)/samples/Bank/bin/${output##*/bin/}Bank.dll'"
 start Bank.dll bank 'n3 is starting'
 replace '--retry 20' '--retry 100 --retry-delay 1'
 run 5001 accepted

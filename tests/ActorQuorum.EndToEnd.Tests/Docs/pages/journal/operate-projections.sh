@@ -26,5 +26,6 @@ run --stop
 curl 127.0.0.1:5000/ready || fail 'a stopped projection fails the readiness probe'
 confirm --rebuild
 run --rebuild
-eventually total_is 200
+eventually total_is 250
+eventually status_has "event 3 of 'alice'"
 for option in --from --continue --remove; do confirm $option; run $option; done
