@@ -10,10 +10,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Tests.Actors.Election;
 
-/// <summary>
-/// Runs three ElectionActors in Akka's TestKit, on the test's thread and with a manual clock. docs/dotnet/testing.md shows
-/// the test.
-/// </summary>
+/// <summary>Runs three ElectionActors in Akka's TestKit, on the test's thread and with a manual clock.</summary>
 public sealed class ElectionPartitionTests : Akka.TestKit.Xunit2.TestKit
 {
     private static readonly TimeSpan s_tick = TimeSpan.FromMilliseconds(30);
