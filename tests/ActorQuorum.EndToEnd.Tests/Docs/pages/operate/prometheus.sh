@@ -1,4 +1,5 @@
 # shellcheck shell=bash
 nodes n1 n2 n3
 when_ready can_write
-if command -v promtool >/dev/null; then promtool check config yaml-*; fi
+# Debian's promtool is built without Kubernetes service discovery, which yaml-2 uses.
+if command -v promtool >/dev/null; then promtool check config yaml-1 yaml-3; fi
