@@ -1,11 +1,10 @@
 # shellcheck shell=bash
 stub take-address.sh drop-address.sh
 replace 'aq vote 127' 'aq vote --lost 4s 127'
-start '-n A' A 'is running'
+start '-n A' A 'set A as new master'
 start '-n B' B 'using port 8081'
-start '-n C' C 'as new master'
+start '-n C' C 'set A as new master'
 await C 'counts 3 members'
-cat C.log
 
 # These nodes use another address, so another broadcast port keeps them apart from A, B and C.
 replace 'aq vote -' 'aq vote 0.0.0.0 8090 255.255.255.255 5596 -'
