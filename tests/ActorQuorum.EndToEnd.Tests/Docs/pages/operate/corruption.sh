@@ -1,2 +1,3 @@
 # shellcheck shell=bash
 one_node
+export AQ_ENDPOINTS=127.0.0.1:2391
