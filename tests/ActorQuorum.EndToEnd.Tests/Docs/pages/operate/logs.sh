@@ -1,5 +1,6 @@
 # shellcheck shell=bash
-cp hocon-1 logged.conf
+# aq accepts the line for Serilog too.
+cat hocon-1 hocon-3 >logged.conf
 start 'aq run' n1 '→ Leader'
 stop n1
 run csharp-1 '→ "?Leader'
