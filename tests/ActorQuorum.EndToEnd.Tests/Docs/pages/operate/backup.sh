@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 steady_leader cluster.conf
 nodes n1 n2 n3
-when_ready aq put greeting hello
+aq put greeting hello --timeout 60s
 before 'aq run'
 stop n1
 cat hocon-1 >>cluster.conf

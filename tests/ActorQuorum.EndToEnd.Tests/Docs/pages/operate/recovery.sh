@@ -1,7 +1,9 @@
 # shellcheck shell=bash
 steady_leader cluster.conf
+change_members() { when_settled aq member "$@" && cat change.log; }
+replace 'aq member ' 'change_members '
 nodes n1 n2 n3
-when_ready aq put greeting hello
+aq put greeting hello --timeout 60s
 for port in 2391 2392; do when_ready aq get greeting --endpoints 127.0.0.1:$port; done
 
 # n2 keeps its data, so that the step with `aq reset` has something to delete.

@@ -5,7 +5,7 @@ change_members() { when_settled aq member "$@" && cat change.log; }
 replace 'aq member ' 'change_members '
 lose() { stop "$1"; rm -r "data/$1"; when_ready can_write; }
 nodes n1 n2 n3
-when_ready aq put greeting hello
+aq put greeting hello --timeout 60s
 eventually aq health
 
 # An initial member also rejoins without cluster.join.

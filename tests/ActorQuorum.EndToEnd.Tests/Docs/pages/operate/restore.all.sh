@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 one_node
-when_ready aq put greeting hello
+aq put greeting hello --timeout 60s
 aq snapshot save backup.snap
 stop n1
 rm -r data

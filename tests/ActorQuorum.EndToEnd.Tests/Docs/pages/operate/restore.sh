@@ -1,9 +1,11 @@
 # shellcheck shell=bash
 steady_leader cluster.conf
+change_members() { when_settled aq member "$@" && cat change.log; }
+replace 'aq member ' 'change_members '
 nodes n1 n2 n3
-when_ready aq put greeting hello
+aq put greeting hello --timeout 60s
 aq snapshot save backup.snap
-when_ready aq del greeting
+aq del greeting --timeout 60s
 run 'snapshot status'
 stop n1 n2 n3
 cat hocon-1 >>cluster.conf

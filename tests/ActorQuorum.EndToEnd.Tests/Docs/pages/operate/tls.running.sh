@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 steady_leader cluster.conf
 nodes n1 n2 n3
-when_ready aq put greeting hello
+aq put greeting hello --timeout 60s
 eventually aq health
 aq certs -c cluster.conf >step.log
 add_printed_tls_settings
@@ -12,7 +12,7 @@ run 'config check'
 for name in n1 n2 n3; do
   stop $name
   start "aq run -c cluster.conf -n $name" $name 'serving clients'
-  when_ready aq put restarted $name
+  aq put restarted $name --timeout 60s
 done
 eventually aq health
 run 'aq get'
