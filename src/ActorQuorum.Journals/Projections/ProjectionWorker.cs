@@ -85,7 +85,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         var place = _batch is [var first, ..] ? FormattableString.Invariant($"It fails from the offset {first.Offset}") : subject;
         Problem = _batch.Count == 0 && error is QuorumException
             ? problem
-            : problem with { StoredText = $"{place}: {error.GetType().Name}. See the program's log." };
+            : problem with { StoredText = $"{place}: {error.GetType().Name}. See the application's log." };
         plan.Failed?.Invoke(Problem);
     }
 

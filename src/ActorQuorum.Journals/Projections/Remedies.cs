@@ -9,26 +9,26 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
     public string Command =>
         $"aq journal projections {Name}{(KeyPrefix == PersistenceKeys.DefaultPrefix ? "" : $" --key-prefix {KeyPrefix}")}";
 
-    public string Restored => $"It has stopped after a restore, because its view can have events that are lost. {StopAndDecide}.";
+    public string Restored => $"It has stopped after a restore, because its read model may contain lost events. {StopAndDecide}.";
 
     public string UnknownOffsets =>
         $"a restore has lost events that the projection has handled, or its offsets belong to another journal. {StopAndDecide}";
 
     public string SharedName =>
-        "Another journal has used this name, so the view may have some of the events already. "
+        "Another journal has used this name, so the read model may contain some of the events already. "
         + $"Empty it and run `{Command} --rebuild`, or choose a position with --from.";
 
     public string Gap =>
         "It lacks deleted events, because they exceeded its MaxKeptBytes, or their id was erased and imported. "
-        + $"Repair the view, and run `{Command} --continue`.";
+        + $"Repair the read model, and run `{Command} --continue`.";
 
     public string OtherStore =>
-        "Its name is registered with offsets in another store, so no deleted events are kept for this view. Use that Store, or another "
+        "Its name is registered with offsets in another store, so no deleted events are retained for it. Use that Store, or another "
         + $"name. If that store is no longer used, run `{Command} --remove`, and then use --rebuild or --from.";
 
-    private string Decide => $"Empty the view and run `{Command} --rebuild`, or keep the view with --continue.";
+    private string Decide => $"Empty the read model and run `{Command} --rebuild`, or keep it with --continue.";
 
-    private string StopAndDecide => $"Run `{Command} --stop`, empty the view, and use --rebuild. Or keep the view with --continue";
+    private string StopAndDecide => $"Run `{Command} --stop`, empty the read model and use --rebuild, or keep it with --continue";
 
     public static string DescribeQuery(string? tag) => tag is null ? "all events" : $"the tag '{tag}'";
 
@@ -36,14 +36,14 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
     public string? FindHalt(Registration stored, string? tag)
     {
         if (stored.HasOrder || stored.Slot.MaxKeptBytes == 0 || stored.Slot.Tag == tag) return FindStop(stored);
-        var changed = $"Its view was made from {DescribeQuery(stored.Slot.Tag)}, but this program reads {DescribeQuery(tag)}. "
-            + "First stop all programs with the former query.";
+        var changed = $"Its read model was built from {DescribeQuery(stored.Slot.Tag)}, but this replica reads {DescribeQuery(tag)}. "
+            + "First stop all replicas with the former query.";
         return FindStop(stored) is { } stop ? $"{stop} {changed}" : $"{changed} {StopAndDecide}.";
     }
 
     private string? FindStop(Registration stored) => stored switch
     {
-        { Halt: Halt.AfterImport } => $"It has stopped after an import, which can repeat events that its view has. {StopAndDecide}.",
+        { Halt: Halt.AfterImport } => $"It has stopped after an import, which can repeat events that it has handled. {StopAndDecide}.",
         { Halt: Halt.Removed } => $"It was removed, and can lack the events that were deleted since. {StopAndDecide}.",
         { Halt: not Halt.None } => $"An operator has stopped it. {Decide}",
         { HasOrder: true } => stored.OrderedIn == stored.RaftId ? null : Restored,

@@ -156,7 +156,7 @@ public sealed class ProjectionControlTests : ProjectionRig
         Start(AppendAsync);
         Cluster.Stop(Host);
         Start(AppendAsync, tag: "red");
-        ShouldBe(HealthStatus.Unhealthy, "made from all events, but this program reads the tag 'red'");
+        ShouldBe(HealthStatus.Unhealthy, "built from all events, but this replica reads the tag 'red'");
 
         Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
 

@@ -152,7 +152,7 @@ internal sealed class ProjectionOrderSearch(Random random, QuorumStore store, Mo
         await _fleet.LeaveAllAsync();
         _fleet.Tag = _fleet.Tag is null ? "t" : null;
         await _fleet.JoinAsync();
-        await _fleet.CheckProblemAsync("this program reads", needsDecision: true);
+        await _fleet.CheckProblemAsync("this replica reads", needsDecision: true);
         await _fleet.CheckViewAsync();
         await _fleet.RebuildAsync();
     }

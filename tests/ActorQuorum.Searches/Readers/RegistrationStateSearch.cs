@@ -98,7 +98,7 @@ internal sealed class RegistrationStateSearch(Random random)
         Names("another store").ShouldBe(_drawn.OffsetsIn == Foreign);
         Names("lacks deleted events").ShouldBe(_drawn.HasGap);
         Names("new position").ShouldBe(_drawn.HasOrder);
-        Names("this program reads").ShouldBe(hasOtherQuery && !isRestored);
+        Names("this replica reads").ShouldBe(hasOtherQuery && !isRestored);
         Names("Another journal").ShouldBe(_source == 0 && !_drawn.HasOrder);
         Names("projections p --key-prefix j").ShouldBe(isLogged);
         (Status.OwnProblem?.NeedsDecision == true).ShouldBe(isHalted);
