@@ -120,7 +120,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three)
         result.Errors.ShouldStartWith("aq: cannot connect: ");
 
         // Each endpoint gets a third of the timeout. With the default timeout, it would get at least a second.
-        result.Errors.ShouldMatch(@"no (answer|connection) in 0(\.[01]\d*)? s");
+        result.Errors.ShouldMatch(@"no (response|connection) in 0(\.[01]\d*)? s");
     }
 
     private static async Task<(int ExitCode, string Output, string Errors)> CliAsync(string endpoints, params string[] arguments)

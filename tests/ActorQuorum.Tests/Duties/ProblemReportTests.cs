@@ -54,8 +54,8 @@ public sealed class ProblemReportTests
 
     [Theory]
     [InlineData(900, 1000, null)]
-    [InlineData(950, 0, "The store of n1 takes 95% of its memory quota. Delete keys, or raise storage.quota on all members.")]
-    [InlineData(100, 110, "The store of n1 takes 90% of its disk quota. Delete keys, or raise storage.disk-quota on all members.")]
+    [InlineData(950, 0, "The store of n1 uses 95% of its memory quota. Delete keys, or raise storage.quota on all members.")]
+    [InlineData(100, 110, "The store of n1 uses 90% of its disk quota. Delete keys, or raise storage.disk-quota on all members.")]
     public void A_store_above_nine_tenths_of_a_quota_is_a_warning(long sizeBytes, long diskQuotaBytes, string? text)
     {
         var empty = View.State;

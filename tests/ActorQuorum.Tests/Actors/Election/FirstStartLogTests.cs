@@ -12,7 +12,7 @@ public sealed class FirstStartLogTests
     {
         var cluster = StartWithoutThirdMember();
 
-        cluster.RunFor(TimeSpan.FromSeconds(9));
+        cluster.RunFor(TimeSpan.FromSeconds(4));
         cluster.Heal();
         cluster.RunFor(TimeSpan.FromSeconds(30));
 
