@@ -7,6 +7,7 @@ namespace ActorQuorum.StateMachine.Operations;
 /// whether the client-facing server or the state machine detects the problem. Methods that return a nullable refusal return null on
 /// success.
 /// </summary>
+/// <remarks>The results that are kept for retries store these texts, so rewording one changes the replicated state.</remarks>
 internal sealed record Refusal(int Code, string Error)
 {
     public const int MaxAnswerBytes = 512 << 20;
