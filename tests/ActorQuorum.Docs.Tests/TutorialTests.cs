@@ -1,6 +1,3 @@
-using System.Reflection;
-using Microsoft.CodeAnalysis;
-using Microsoft.CodeAnalysis.CSharp;
 using Xunit.Sdk;
 
 namespace ActorQuorum.Docs.Tests;
@@ -22,14 +19,5 @@ public sealed class TutorialTests
         RunTest(FixedSeats);
     }
 
-    private void RunTest(int seats)
-    {
-        var program = Snippet.Compile(_files[WebProgram]);
-        var options = (CSharpParseOptions)program.SyntaxTrees.First().Options;
-        using var compiled = new MemoryStream();
-        program.AddSyntaxTrees(new[] { seats, Test }.Select(file => CSharpSyntaxTree.ParseText(_files[file], options))).Emit(compiled)
-            .Diagnostics.Where(problem => problem.Severity == DiagnosticSeverity.Error).ShouldBeEmpty();
-        var tests = Assembly.Load(compiled.ToArray()).CreateInstance("SeatTests")!;
-        tests.GetType().GetMethod("A_seat_is_sold_once")!.CreateDelegate<Action>(tests)();
-    }
+    private void RunTest(int seats) => ExampleTest.Run(_files[WebProgram], _files[seats], _files[Test]);
 }
