@@ -35,7 +35,7 @@ public sealed class ClusterPicturesTests(Browser browser)
         if (Pictures.AreSaved)
             await page.WaitForFunctionAsync("document.querySelector('.plot').ariaValueMax >= 9", null, new() { Timeout = 0 });
         (await page.EvaluateAsync<bool[]>(ButtonsFit)).Distinct().ShouldBe([true], "each button of a member lies inside the table's box");
-        await Pictures.TakeAsync(page, "cluster");
+        await Pictures.TakeTopAsync(page, "cluster");
         await Pictures.TakeDarkAsync(page, "cluster-dark");
         await Pictures.TakeOnPhoneAsync(page, "cluster-phone");
         await cancellation.CancelAsync();

@@ -11,6 +11,7 @@ internal static class Pictures
     private const int Width = 1100;
     private const int Height = 800;
     private const int PhoneWidth = 390;
+    private const int HeightAboveCharts = 715;
 
     public static bool AreSaved => Environment.GetEnvironmentVariable("PICTURES") is not null;
 
@@ -25,12 +26,9 @@ internal static class Pictures
         await page.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Light });
     }
 
-    public static async Task TakeOnPhoneAsync(IPage page, string name)
-    {
-        await page.SetViewportSizeAsync(PhoneWidth, Height);
-        await TakeAsync(page, name);
-        await page.SetViewportSizeAsync(Width, Height);
-    }
+    public static Task TakeOnPhoneAsync(IPage page, string name) => TakeInWindowAsync(page, name, PhoneWidth, Height);
+
+    public static Task TakeTopAsync(IPage page, string name) => TakeInWindowAsync(page, name, Width, HeightAboveCharts);
 
     public static async Task TakeAsync(IPage page, string name, bool isWholePage = false)
     {
@@ -40,5 +38,12 @@ internal static class Pictures
         if (!AreSaved) return;
         var folder = Directory.CreateDirectory(Path.Combine(Repository.Root, "docs", "images"));
         await File.WriteAllBytesAsync(Path.Combine(folder.FullName, name + ".png"), picture);
+    }
+
+    private static async Task TakeInWindowAsync(IPage page, string name, int width, int height)
+    {
+        await page.SetViewportSizeAsync(width, height);
+        await TakeAsync(page, name);
+        await page.SetViewportSizeAsync(Width, Height);
     }
 }

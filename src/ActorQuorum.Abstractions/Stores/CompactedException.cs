@@ -1,8 +1,7 @@
 namespace ActorQuorum.Stores;
 
 /// <summary>
-/// Thrown when a watch or a paged read needs a revision that has been compacted, when the cluster was restored or replaced meanwhile, or
-/// when the changes of one revision are too large for the node's memory.
+/// Thrown when a watch or a paged read needs a revision that has been compacted, or when the cluster was restored or replaced meanwhile.
 /// </summary>
 /// <remarks>To recover, read the keys again and start a new watch at that read's revision + 1.</remarks>
 /// <param name="message">Which changes are missing.</param>
