@@ -25,24 +25,24 @@ internal static class DumpOutput
         if (answers.Length > 0) Tables.Print(NodeTable(answers));
         foreach (var leader in answers.Where(dump => dump.Dump!.Followers.Count > 0))
         {
-            Console.WriteLine($"{leader.Name} reports this about its followers:");
+            TerminalText.WriteLine($"{leader.Name} reports this about its followers:");
             Tables.Print(FollowerTable(leader.Dump!));
         }
 
         if (dumps.Length == 1) return;
         foreach (var failure in dumps.Where(dump => dump.Dump is null))
-            Console.WriteLine($"{failure.Name} at {failure.Address}: {failure.Reason}");
+            TerminalText.WriteLine($"{failure.Name} at {failure.Address}: {failure.Reason}");
     }
 
     private static Table NodeTable(MemberDump[] answers)
     {
-        var table = Tables.Create(["", .. answers.Select(dump => Markup.Escape(dump.Name))]);
-        table.AddRow(["endpoint", .. answers.Select(dump => Markup.Escape(dump.Address))]);
+        var table = Tables.Create(["", .. answers.Select(dump => Tables.Escape(dump.Name))]);
+        table.AddRow(["endpoint", .. answers.Select(dump => Tables.Escape(dump.Address))]);
         var fields = answers.Select(dump => DumpFields.GetFields(dump.Dump!).ToArray()).ToArray();
         foreach (var name in Names(fields))
             table.AddRow(
             [
-                Markup.Escape(name),
+                Tables.Escape(name),
                 .. fields.Select(nodeFields => Cell(name, nodeFields.FirstOrDefault(field => field.Name == name).Value ?? "")),
             ]);
         return table;
@@ -66,7 +66,7 @@ internal static class DumpOutput
         ("role", "leader") => "[green bold]leader[/]",
         ("may vote", "no") => "[yellow]no[/]",
         (_, "not connected") => "[red]not connected[/]",
-        _ => Markup.Escape(value),
+        _ => Tables.Escape(value),
     };
 
     private static Table FollowerTable(DumpResponse leader)
@@ -75,7 +75,7 @@ internal static class DumpOutput
             .Select(follower => (follower.Name, Fields: DumpFields.GetFields(follower, leader.LastIndex).ToArray()))
             .ToArray();
         var table = Tables.Create(["follower", .. rows[0].Fields.Select(field => field.Name)]);
-        foreach (var (name, fields) in rows) table.AddRow([Markup.Escape(name), .. fields.Select(field => Cell(field.Name, field.Value))]);
+        foreach (var (name, fields) in rows) table.AddRow([Tables.Escape(name), .. fields.Select(field => Cell(field.Name, field.Value))]);
         return table;
     }
 
@@ -84,18 +84,18 @@ internal static class DumpOutput
     {
         foreach (var dump in dumps)
         {
-            Console.WriteLine($"{dump.Name}.endpoint: {dump.Address}");
+            TerminalText.WriteLine($"{dump.Name}.endpoint: {dump.Address}");
             if (dump.Dump is not { } answer)
             {
-                Console.WriteLine($"{dump.Name}.error: {dump.Reason}");
+                TerminalText.WriteLine($"{dump.Name}.error: {dump.Reason}");
                 continue;
             }
 
-            foreach (var (name, value) in DumpFields.GetFields(answer)) Console.WriteLine($"{dump.Name}.{Hyphenate(name)}: {value}");
+            foreach (var (name, value) in DumpFields.GetFields(answer)) TerminalText.WriteLine($"{dump.Name}.{Hyphenate(name)}: {value}");
             foreach (var follower in answer.Followers)
             {
                 foreach (var (name, value) in DumpFields.GetFields(follower, answer.LastIndex))
-                    Console.WriteLine($"{dump.Name}.follower.{follower.Name}.{Hyphenate(name)}: {value}");
+                    TerminalText.WriteLine($"{dump.Name}.follower.{follower.Name}.{Hyphenate(name)}: {value}");
             }
         }
     }

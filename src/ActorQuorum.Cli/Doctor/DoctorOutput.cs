@@ -1,3 +1,4 @@
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using Spectre.Console;
 
@@ -17,17 +18,17 @@ internal static class DoctorOutput
         {
             var table = Tables.Create("result", "check", "details");
             table.Columns[^1].NoWrap = false;
-            foreach (var check in checks) table.AddRow(check.Result, check.Title, Markup.Escape(GetDetails(check)));
+            foreach (var check in checks) table.AddRow(check.Result, check.Title, Tables.Escape(GetDetails(check)));
             Tables.Print(table);
         }
         else
         {
-            foreach (var check in checks) Console.WriteLine($"{check.Result,-8} {check.Title,-15} {GetDetails(check)}");
+            foreach (var check in checks) TerminalText.WriteLine($"{check.Result,-8} {check.Title,-15} {GetDetails(check)}");
         }
 
         foreach (var check in checks)
             foreach (var finding in check.Findings)
-                Console.WriteLine($"\n{check.Title}: {finding.Problem}\n  {finding.Advice}");
+                Console.WriteLine($"\n{check.Title}: {TerminalText.Escape(finding.Problem)}\n  {TerminalText.Escape(finding.Advice)}");
     }
 
     private static string GetDetails(Check check)

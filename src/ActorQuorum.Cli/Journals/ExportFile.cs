@@ -30,7 +30,7 @@ internal static class ExportFile
         }
 
         if (id is not null && isEmpty)
-            throw new CommandFailedException(ExitCode.Failed, $"'{EventOutput.Name(id)}' has no events. Try: aq journal list");
+            throw new CommandFailedException(ExitCode.Failed, $"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
         await stream.FlushAsync();
         if (id is not null) await ProjectionOutput.WarnOfCopiesAsync(router, id);
         if (id is not null && counts.Snapshots == 0 && record is { NeedsSnapshot: false, Deleted.SequenceNr: > 0 and var deleted })
@@ -41,7 +41,7 @@ internal static class ExportFile
         }
 
         foreach (var (name, problem) in export.Problems.OrderBy(pair => pair.Key, StringComparer.Ordinal).Take(MaxWarnings))
-            ErrorLine.Write($"The file lacks the state of '{EventOutput.Name(name)}': {problem.TrimEnd('.')}.");
+            ErrorLine.Write($"The file lacks the state of '{TerminalText.Escape(name)}': {problem.TrimEnd('.')}.");
         if (export.Problems.Count > MaxWarnings) ErrorLine.Write($"IDs with such problems: {export.Problems.Count}.");
         if (snapshots.Router != router && id is null && counts.Snapshots == 0)
             ErrorLine.Write($"There are no snapshots under the key prefix '{snapshots.Router.Keys.Prefix}'. Check --snapshot-prefix.");

@@ -71,7 +71,7 @@ internal sealed class SnapshotSummary
 
     public void Print(OutputFormat format, string path)
     {
-        foreach (var warning in _warnings) Console.Error.WriteLine($"WARNING. {warning}");
+        foreach (var warning in _warnings) Console.Error.WriteLine($"WARNING. {TerminalText.Escape(warning)}");
         Field[] lines = [new("file", path), .. _fields];
         if (format == OutputFormat.Json)
         {
@@ -80,12 +80,12 @@ internal sealed class SnapshotSummary
         else if (format == OutputFormat.Table)
         {
             var table = Tables.Create("what", "value");
-            foreach (var line in lines) table.AddRow(line.Name, Markup.Escape(line.ToText("u")));
+            foreach (var line in lines) table.AddRow(line.Name, Tables.Escape(line.ToText("u")));
             Tables.Print(table);
         }
         else
         {
-            foreach (var line in lines) Console.WriteLine($"{line.Name,-9} {line.ToText("u")}");
+            foreach (var line in lines) TerminalText.WriteLine($"{line.Name,-9} {line.ToText("u")}");
         }
     }
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Etcd.Auth;
 using Google.Protobuf;
@@ -17,12 +18,12 @@ internal static class AuthOutput
         else if (format == OutputFormat.Table)
         {
             var table = Tables.Create(column);
-            foreach (var name in names) table.AddRow(Markup.Escape(name));
+            foreach (var name in names) table.AddRow(Tables.Escape(name));
             Tables.Print(table);
         }
         else
         {
-            foreach (var name in names) Console.WriteLine(name);
+            foreach (var name in names) TerminalText.WriteLine(name);
         }
     }
 
@@ -38,12 +39,12 @@ internal static class AuthOutput
         }
         else if (format == OutputFormat.Table)
         {
-            Tables.Print(Tables.Create("user", "roles").AddRow(Markup.Escape(name), Markup.Escape(string.Join(", ", roles))));
+            Tables.Print(Tables.Create("user", "roles").AddRow(Tables.Escape(name), Tables.Escape(string.Join(", ", roles))));
         }
         else
         {
-            Console.WriteLine($"User: {name}");
-            Console.WriteLine("Roles:" + string.Concat(roles.Select(role => " " + role)));
+            TerminalText.WriteLine($"User: {name}");
+            TerminalText.WriteLine("Roles:" + string.Concat(roles.Select(role => " " + role)));
         }
     }
 
@@ -91,7 +92,7 @@ internal static class AuthOutput
 
     private static void PrintRoleLines(string name, IReadOnlyCollection<Permission> permissions)
     {
-        Console.WriteLine($"Role {name}");
+        TerminalText.WriteLine($"Role {name}");
         Console.WriteLine("KV Read:");
         foreach (var permission in permissions.Where(CanRead)) Console.WriteLine($"\t{Line(permission)}");
         Console.WriteLine("KV Write:");
@@ -104,7 +105,7 @@ internal static class AuthOutput
         foreach (var permission in permissions)
         {
             table.AddRow(
-                Markup.Escape(name), Markup.Escape(Line(permission)), CanRead(permission) ? "yes" : "no",
+                Tables.Escape(name), Tables.Escape(Line(permission)), CanRead(permission) ? "yes" : "no",
                 CanWrite(permission) ? "yes" : "no");
         }
 

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using Google.Protobuf;
@@ -18,9 +19,6 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
 {
     private const int ShortLength = 60;
     private static readonly JsonWriterOptions s_options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
-
-    /// <summary>Returns a name that cannot break a line, or control a terminal.</summary>
-    public static string Name(string text) => PairTable.Text(ByteString.CopyFromUtf8(text), int.MaxValue);
 
     /// <summary>Returns a payload without white space, or null if it is not JSON of up to 64 levels.</summary>
     public static byte[]? Compact(byte[] payload)
@@ -97,13 +95,14 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
     private string ToText(FoundEvent found)
     {
         var (_, id, stored) = found;
-        var place = FormattableString.Invariant($"{(hasOffsets ? $"{found.OffsetText}  " : "")}{Name(id)} #{stored.SequenceNr}");
+        var offset = hasOffsets ? $"{found.OffsetText}  " : "";
+        var place = FormattableString.Invariant($"{offset}{TerminalText.Escape(id)} #{stored.SequenceNr}");
         if (stored.Damage is { } damage) return $"{place}  {damage.Message}";
         var bytes = UnsafeByteOperations.UnsafeWrap(Compact(stored.Payload.Bytes) ?? stored.Payload.Bytes);
         string[] parts =
         [
-            place, Time(stored.Timestamp), $"[{Name(string.Join(", ", stored.Tags))}]", Name(stored.Manifest),
-            Name(stored.Payload.Manifest), PairTable.Text(bytes, format == OutputFormat.Table ? ShortLength : int.MaxValue),
+            place, Time(stored.Timestamp), $"[{TerminalText.Escape(string.Join(", ", stored.Tags))}]", TerminalText.Escape(stored.Manifest),
+            TerminalText.Escape(stored.Payload.Manifest), PairTable.Text(bytes, format == OutputFormat.Table ? ShortLength : int.MaxValue),
         ];
         return string.Join("  ", parts.Where(part => part.Length > 0));
     }

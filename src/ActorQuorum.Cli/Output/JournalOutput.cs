@@ -12,7 +12,7 @@ internal static class JournalOutput
         if (format != OutputFormat.Json)
         {
             Console.WriteLine(
-                $"{EventOutput.Name(id.PersistenceId),-40}  highest {id.Highest}, writes {id.Writes}, snapshots {id.Snapshots}");
+                $"{TerminalText.Escape(id.PersistenceId),-40}  highest {id.Highest}, writes {id.Writes}, snapshots {id.Snapshots}");
             return;
         }
 
@@ -68,16 +68,16 @@ internal static class JournalOutput
         [
             cluster.Name, $"{cluster.Slices}", $"{cluster.FormerSlices}",
             cluster.Problem is not null ? "failed" : cluster.PlannedSlices > 0 ? "being added" : "ok",
-            EventOutput.Name(string.Join(',', cluster.Endpoints)),
+            string.Join(',', cluster.Endpoints),
         ]);
         if (format == OutputFormat.Simple)
         {
-            rows.ForEach(row => Console.WriteLine(string.Join(", ", row).TrimEnd(',', ' ')));
+            rows.ForEach(row => TerminalText.WriteLine(string.Join(", ", row).TrimEnd(',', ' ')));
             return;
         }
 
         var table = Tables.Create("cluster", "slices", "former slices", "state", "endpoints");
-        rows.ForEach(row => table.AddRow(Array.ConvertAll(row, Markup.Escape)));
+        rows.ForEach(row => table.AddRow(Array.ConvertAll(row, Tables.Escape)));
         Tables.Print(table);
     }
 
@@ -104,7 +104,7 @@ internal static class JournalOutput
         if (format != OutputFormat.Json)
         {
             var earlier = chain.Count > 1 ? $", and before that on {string.Join(", ", chain.Skip(1))}" : "";
-            Console.WriteLine($"{EventOutput.Name(persistenceId)} is in slice {slice}, on {chain[0]}{earlier}");
+            TerminalText.WriteLine($"{persistenceId} is in slice {slice}, on {chain[0]}{earlier}");
             return;
         }
 
@@ -120,7 +120,7 @@ internal static class JournalOutput
     {
         if (format != OutputFormat.Json)
         {
-            var name = EventOutput.Name(persistenceId);
+            var name = TerminalText.Escape(persistenceId);
             Console.WriteLine(erased is { Events: 0, Snapshots: 0 }
                 ? $"'{name}' had no events and no snapshots. If you expected some, check the persistence ID and the endpoints."
                 : $"Erased '{name}'. Events: {erased.Events}. Snapshots: {erased.Snapshots}.");

@@ -57,7 +57,7 @@ internal sealed record LeaseOutput(long Id, long? TtlSeconds = null, long? Remai
         var table = Tables.Create("id", "ttl", "remaining", "keys");
         table.AddRow(
             LeaseSyntax.FormatId(Id), Seconds(TtlSeconds), Seconds(RemainingSeconds),
-            Markup.Escape(Keys is null ? "" : string.Join(' ', Keys.Select(key => PairTable.Text(key)))));
+            Tables.Escape(Keys is null ? "" : string.Join(' ', Keys.Select(key => PairTable.Text(key)))));
         Tables.Print(table);
     }
 

@@ -11,7 +11,7 @@ internal static class MemberOutput
         Member[] sorted = [.. members.OrderBy(member => member.Name, StringComparer.Ordinal).ThenBy(member => member.ID)];
         if (format == OutputFormat.Json) PrintJson(sorted);
         else if (format == OutputFormat.Table) PrintTable(sorted);
-        else foreach (var member in sorted) Console.WriteLine(Line(member));
+        else foreach (var member in sorted) TerminalText.WriteLine(Line(member));
     }
 
     /// <summary>Returns a line like <c>etcdctl member list</c>. An empty name means that the member has never started.</summary>
@@ -27,9 +27,9 @@ internal static class MemberOutput
         {
             table.AddRow(
                 Show.Id(member.ID),
-                Markup.Escape(member.Name),
-                Markup.Escape(Urls(member.PeerURLs)),
-                Markup.Escape(Urls(member.ClientURLs)),
+                Tables.Escape(member.Name),
+                Tables.Escape(Urls(member.PeerURLs)),
+                Tables.Escape(Urls(member.ClientURLs)),
                 member.IsLearner ? "no" : "yes");
         }
 

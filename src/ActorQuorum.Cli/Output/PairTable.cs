@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Etcd;
@@ -41,23 +40,8 @@ internal static class PairTable
         return ExitCode.Ok;
     }
 
-    /// <summary>Converts bytes to text. Control characters and invalid UTF-8 become hexadecimal.</summary>
-    public static string Text(ByteString bytes, int maxLength = MaxCellLength)
-    {
-        var text = new StringBuilder();
-        for (var rest = bytes.Span; rest.Length > 0 && text.Length <= maxLength;)
-        {
-            var isRune = Rune.DecodeFromUtf8(rest, out var rune, out var length) == System.Buffers.OperationStatus.Done;
-            var changesDirection = rune.Value is (>= 0x202A and <= 0x202E) or (>= 0x2066 and <= 0x2069);
-            if (isRune && !Rune.IsControl(rune) && !changesDirection) text.Append(rune);
-            else foreach (var part in rest[..length]) text.Append(CultureInfo.InvariantCulture, $"\\x{part:x2}");
-            rest = rest[length..];
-        }
-
-        return text.Length <= maxLength
-            ? text.ToString()
-            : FormattableString.Invariant($"{text.ToString(0, maxLength)}… ({bytes.Length} bytes)");
-    }
+    /// <inheritdoc cref="TerminalText.Escape(ByteString, int)"/>
+    public static string Text(ByteString bytes, int maxLength = MaxCellLength) => TerminalText.Escape(bytes, maxLength);
 
     private static string Cell(ByteString bytes) => Markup.Escape(Text(bytes));
 

@@ -32,14 +32,14 @@ internal static class ProjectionOutput
         foreach (var row in rows)
         {
             string[] cells =
-                [row.Name, EventOutput.Name(Remedies.DescribeQuery(row.Tag)), row.State, $"{row.LagSeconds} s", Show.Size(row.KeptBytes)];
-            if (format == OutputFormat.Simple) Console.WriteLine(string.Join(", ", cells));
-            else table.AddRow(Array.ConvertAll(cells, Markup.Escape));
+                [row.Name, Remedies.DescribeQuery(row.Tag), row.State, $"{row.LagSeconds} s", Show.Size(row.KeptBytes)];
+            if (format == OutputFormat.Simple) TerminalText.WriteLine(string.Join(", ", cells));
+            else table.AddRow(Array.ConvertAll(cells, Tables.Escape));
         }
 
         if (format != OutputFormat.Simple) Tables.Print(table);
         foreach (var row in rows.Where(row => row.Problem is not null))
-            Console.WriteLine($"{row.Name}: {EventOutput.Name(row.Problem!.ReplaceLineEndings(" "))}");
+            TerminalText.WriteLine($"{row.Name}: {row.Problem!.ReplaceLineEndings(" ")}");
     }
 
     public static async Task WarnOfCopiesAsync(JournalRouter router, string persistenceId)

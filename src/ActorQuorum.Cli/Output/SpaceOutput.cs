@@ -15,7 +15,7 @@ internal static class SpaceOutput
         {
             if (status is not { MemoryQuota: > 0 }) continue;
             table.AddRow(
-                Markup.Escape(name), Show.Size(status.MemorySize), Show.Size(status.MemoryQuota), Show.Size(status.DbSizeInUse),
+                Tables.Escape(name), Show.Size(status.MemorySize), Show.Size(status.MemoryQuota), Show.Size(status.DbSizeInUse),
                 status.DiskQuota > 0 ? Show.Size(status.DiskQuota) : "none", Show.Size(status.ValueFilesSize));
         }
 

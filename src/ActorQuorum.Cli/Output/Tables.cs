@@ -1,3 +1,4 @@
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Logging;
 using Spectre.Console;
 
@@ -15,6 +16,9 @@ internal static class Tables
             table.AddColumn(new TableColumn(column).NoWrap());
         return table;
     }
+
+    /// <summary>Escapes control characters and markup in the text of a cell.</summary>
+    public static string Escape(string text) => Markup.Escape(TerminalText.Escape(text));
 
     public static void Print(Table table)
     {

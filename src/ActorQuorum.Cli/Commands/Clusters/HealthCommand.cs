@@ -65,7 +65,7 @@ internal static class HealthCommand
         {
             var table = Tables.Create("endpoint", state, "problem");
             foreach (var (address, problem) in results.Select(result => (result.Address, result.Answer.Failure)))
-                table.AddRow(Markup.Escape(address), problem is null ? "yes" : "no", Markup.Escape(problem ?? ""));
+                table.AddRow(Tables.Escape(address), problem is null ? "yes" : "no", Tables.Escape(problem ?? ""));
             Tables.Print(table);
         }
         else
@@ -73,14 +73,14 @@ internal static class HealthCommand
             foreach (var (address, answer) in results)
             {
                 var failure = answer.Failure == answer.Refusal ? "rejects writes" : $"is not {state}";
-                Console.WriteLine(answer.Failure is null ? $"{address} is {state}" : $"{address} {failure}: {answer.Failure}");
+                TerminalText.WriteLine(answer.Failure is null ? $"{address} is {state}" : $"{address} {failure}: {answer.Failure}");
             }
         }
 
         // Members repeat each other's problems.
         foreach (var problem in results.SelectMany(result => result.Answer.Problems).Distinct())
             if (!results.Any(result => result.Answer.Failure?.Contains(problem, StringComparison.Ordinal) == true))
-                Console.WriteLine(problem);
+                TerminalText.WriteLine(problem);
     }
 
     private sealed record Result(string Address, HealthAnswer Answer);

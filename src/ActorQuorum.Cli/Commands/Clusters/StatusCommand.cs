@@ -90,12 +90,12 @@ internal static class StatusCommand
             PrintTable(rows);
         else
             foreach (var row in rows)
-                Console.WriteLine(string.Join(", ", Columns(row).Take(OldCommand.StatusColumns)).TrimEnd());
+                TerminalText.WriteLine(string.Join(", ", Columns(row).Take(OldCommand.StatusColumns)).TrimEnd());
 
         // Scripts read the simple format line by line.
         var output = format == OutputFormat.Table ? Console.Out : Console.Error;
         foreach (var problem in ProblemOutput.Merge(rows.Select(row => row.Status).OfType<StatusResponse>()))
-            output.WriteLine($"{(problem.Warning ? "warning" : "problem")} ({problem.Kind}): {problem.ToLine()}");
+            output.WriteLine(TerminalText.Escape($"{(problem.Warning ? "warning" : "problem")} ({problem.Kind}): {problem.ToLine()}"));
     }
 
     private static object?[] Columns(Row row) => row.Status is { } status
@@ -113,7 +113,7 @@ internal static class StatusCommand
             if (row.Status is { } status)
                 table.AddRow(Cells(row, status));
             else
-                table.AddRow("[red]?[/]", Markup.Escape(row.Address), $"[red]{Markup.Escape(row.Reason ?? "")}[/]", "", "", "", "");
+                table.AddRow("[red]?[/]", Tables.Escape(row.Address), $"[red]{Tables.Escape(row.Reason ?? "")}[/]", "", "", "", "");
         }
 
         Tables.Print(table);
@@ -123,7 +123,7 @@ internal static class StatusCommand
         details.Columns[^1].NoWrap = false;
         foreach (var row in rows)
             if (row.Status is { } status)
-                details.AddRow(Markup.Escape(row.Name), Markup.Escape(Version(status)), Level(status), Markup.Escape(status.DataDirectory));
+                details.AddRow(Tables.Escape(row.Name), Tables.Escape(Version(status)), Level(status), Tables.Escape(status.DataDirectory));
         if (details.Rows.Count > 0) Tables.Print(details);
         SpaceOutput.PrintTable(rows.Select(row => (row.Name, row.Status)));
         if (ProblemOutput.DescribeSpareVoters(rows.Select(row => row.Status).OfType<StatusResponse>()) is { } spare)
@@ -139,14 +139,14 @@ internal static class StatusCommand
         foreach (var error in status.Errors.Except(["etcdserver: no leader", .. status.Problems.Select(each => Prefix + each.ToLine())]))
         {
             var text = error.StartsWith(Prefix, StringComparison.Ordinal) ? error[Prefix.Length..] : error;
-            Console.WriteLine($"{row.Name}: {ReportedAlarm.Parse(error)?.Describe(row.GetName) ?? text}");
+            TerminalText.WriteLine($"{row.Name}: {ReportedAlarm.Parse(error)?.Describe(row.GetName) ?? text}");
         }
     }
 
     private static string[] Cells(Row row, StatusResponse status) =>
     [
-        Markup.Escape(row.Name),
-        Markup.Escape(row.Address),
+        Tables.Escape(row.Name),
+        Tables.Escape(row.Address),
         Coloured(Role(status)),
         status.RaftTerm.ToString(CultureInfo.InvariantCulture),
         status.RaftIndex.ToString(CultureInfo.InvariantCulture),

@@ -33,7 +33,7 @@ internal static class JournalCommand
             {
                 if (journal.Format == OutputFormat.Simple)
                 {
-                    foreach (var id in page) Console.WriteLine(EventOutput.Name(id));
+                    foreach (var id in page) Console.WriteLine(TerminalText.Escape(id));
                     continue;
                 }
 
@@ -106,7 +106,7 @@ internal static class JournalCommand
             if (only is not null && await journal.Browser.SummarizeAsync(only) is { Highest: 0, Snapshots: 0 })
             {
                 throw new CommandFailedException(
-                    ExitCode.Failed, $"'{EventOutput.Name(only)}' has no events and no snapshots. Try: aq journal list");
+                    ExitCode.Failed, $"'{TerminalText.Escape(only)}' has no events and no snapshots. Try: aq journal list");
             }
 
             foreach (var (kind, name) in only is null ? parts : parts[..2])
@@ -171,7 +171,7 @@ internal static class JournalCommand
             if (mistake is not null) throw new CommandFailedException(ExitCode.Usage, mistake);
             var highest = id is null ? 0 : (await journal.Browser.SummarizeAsync(id)).Highest;
             if (id is not null && highest == 0 && !isLive)
-                throw new CommandFailedException(ExitCode.Failed, $"'{EventOutput.Name(id)}' has no events. Try: aq journal list");
+                throw new CommandFailedException(ExitCode.Failed, $"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
             after ??= highest - last;
             var (queries, count) = (journal.Query(isLive), 0L);
             var output = new EventOutput(stream, isExact ? OutputFormat.Json : journal.Format, hasOffsets: id is null, isExact);

@@ -33,7 +33,7 @@ internal static class JournalRepairCommands
         {
             var persistenceId = parsed.GetRequiredValue(id);
             await ProjectionOutput.WarnOfCopiesAsync(journal.Router, persistenceId);
-            confirmation.Require(parsed, $"This permanently removes all events and snapshots of '{EventOutput.Name(persistenceId)}'.");
+            confirmation.Require(parsed, $"This permanently removes all events and snapshots of '{TerminalText.Escape(persistenceId)}'.");
             if (parsed.GetValue(exported) is { } path) await RequireExportedAsync(journal, persistenceId, path);
             var eraser = new IdEraser(journal.Router, persistenceId)
             {
@@ -62,7 +62,7 @@ internal static class JournalRepairCommands
             if (import.EditedIds.FirstOrDefault() is { } edited)
             {
                 ErrorLine.Write(
-                    $"IDs with edited events: {import.EditedIds.Count()}, such as '{EventOutput.Name(edited)}'. A snapshot would hide the "
+                    $"IDs with edited events: {import.EditedIds.Count()}, such as '{edited}'. A snapshot would hide the "
                     + "edits, so their snapshots were not imported, except a snapshot that replaces deleted events. "
                     + "That snapshot still hides the edits up to its sequence number.");
             }
@@ -75,7 +75,7 @@ internal static class JournalRepairCommands
             {
                 ErrorLine.Write(
                     $"IDs with missing sequence numbers: {import.IncompleteIds.Count}, such as "
-                    + $"'{EventOutput.Name(import.IncompleteIds[0])}'. An actor needs a snapshot in place of deleted events.");
+                    + $"'{TerminalText.Escape(import.IncompleteIds[0])}'. An actor needs a snapshot in place of deleted events.");
             }
 
             if (journal.Format != OutputFormat.Json)
@@ -102,7 +102,7 @@ internal static class JournalRepairCommands
         if (missing is null) return;
         throw new CommandFailedException(
             ExitCode.Usage,
-            $"{path} lacks {missing} of '{EventOutput.Name(persistenceId)}', so nothing was erased. Stop its actor, and export the ID to "
+            $"{path} lacks {missing} of '{persistenceId}', so nothing was erased. Stop its actor, and export the ID to "
             + "another file. Copy the new lines into the file that you will import, and pass the new, unedited export to --exported.");
     }
 
@@ -117,7 +117,7 @@ internal static class JournalRepairCommands
         catch (InvalidLineException e)
         {
             var subject = e.Item is ExportedEvent next ? $"event {next.Event.SequenceNr} of " : "";
-            throw EventFile.Invalid(path, e.Item.Line, $"{subject}'{EventOutput.Name(e.Item.PersistenceId)}' {e.Message}");
+            throw EventFile.Invalid(path, e.Item.Line, $"{subject}'{TerminalText.Escape(e.Item.PersistenceId)}' {e.Message}");
         }
     }
 }

@@ -48,7 +48,7 @@ internal static class AuthCommand
             var line = await change(parsed, () => client.Connect(parsed));
             if (client.Format(parsed) == OutputFormat.Json)
                 JsonOutput.Print(json => json.WriteObject(() => json.WriteString("result", line)));
-            else Console.WriteLine(line);
+            else TerminalText.WriteLine(line);
             return ExitCode.Ok;
         });
         return command;
