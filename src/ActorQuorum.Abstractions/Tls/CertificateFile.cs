@@ -27,31 +27,15 @@ internal static class CertificateFile
     /// <exception cref="Exception">The file cannot be used. See <see cref="IsUnreadable"/>.</exception>
     public static SslStreamCertificateContext ReadWithPrivateKey(string path, string? keyPath, string? password)
     {
-        var content = Read(path);
-        var chain = new X509Certificate2Collection();
-        X509Certificate2 leaf;
-        if (ToText(content) is var text && IsPem(text))
+        try
         {
-            var key = string.IsNullOrEmpty(keyPath) ? text : ToText(Read(keyPath));
-            using var pem = string.IsNullOrEmpty(password)
-                ? X509Certificate2.CreateFromPem(text, key)
-                : X509Certificate2.CreateFromEncryptedPem(text, key, password);
-
-            // TLS on Windows does not support ephemeral keys, so round-trip the key through PKCS#12.
-            leaf = X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), null);
-            chain.ImportFromPem(text);
-            chain.RemoveAt(0);
+            return ReadContext(path, keyPath, password);
         }
-        else
+        catch (CryptographicException unknown) when (FindUnsupportedKey(unknown) is not null)
         {
-            chain = X509CertificateLoader.LoadPkcs12Collection(content, password);
-            leaf = chain.FirstOrDefault(certificate => certificate.HasPrivateKey)
-                ?? throw new CryptographicException("It has no private key.");
-            chain.Remove(leaf);
+            throw new CryptographicException(
+                $"It has an {FindUnsupportedKey(unknown)} key, which .NET cannot use for TLS. Use an ECDSA or RSA key.");
         }
-
-        // Do not download missing intermediate certificates.
-        return SslStreamCertificateContext.Create(leaf, chain, offline: true);
     }
 
     /// <summary>Whether a file has a private key that needs a password. A damaged file does not count.</summary>
@@ -71,10 +55,6 @@ internal static class CertificateFile
             return e.HResult == InvalidPassword;
         }
     }
-
-    /// <summary>Returns when a certificate or one of its intermediate certificates expires.</summary>
-    public static DateTime GetEnd(this SslStreamCertificateContext certificate) =>
-        certificate.IntermediateCertificates.Append(certificate.TargetCertificate).Min(each => each.NotAfter);
 
     /// <summary>Reads the trusted CA certificates.</summary>
     /// <param name="path">A PEM file with one or more certificates, or a DER file.</param>
@@ -141,9 +121,44 @@ internal static class CertificateFile
         return problems.HasFlag(X509ChainStatusFlags.NotTimeValid)
                 ? "its certificate has expired or is not valid yet "
                     + $"(valid from {certificate.NotBefore.ToUniversalTime():u} to {certificate.NotAfter.ToUniversalTime():u})"
-            : problems == X509ChainStatusFlags.NotValidForUsage ? wrongPurpose
+            : problems.HasFlag(X509ChainStatusFlags.NotValidForUsage) && chain!.HasAnchor() ? wrongPurpose
             : untrusted;
     }
+
+    private static SslStreamCertificateContext ReadContext(string path, string? keyPath, string? password)
+    {
+        var content = Read(path);
+        var chain = new X509Certificate2Collection();
+        X509Certificate2 leaf;
+        if (ToText(content) is var text && IsPem(text))
+        {
+            var key = string.IsNullOrEmpty(keyPath) ? text : ToText(Read(keyPath));
+            using var pem = string.IsNullOrEmpty(password)
+                ? X509Certificate2.CreateFromPem(text, key)
+                : X509Certificate2.CreateFromEncryptedPem(text, key, password);
+
+            // TLS on Windows does not support ephemeral keys, so round-trip the key through PKCS#12.
+            leaf = X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), null);
+            chain.ImportFromPem(text);
+            chain.RemoveAt(0);
+        }
+        else
+        {
+            chain = X509CertificateLoader.LoadPkcs12Collection(content, password);
+            leaf = chain.FirstOrDefault(certificate => certificate.HasPrivateKey)
+                ?? throw new CryptographicException("It has no private key.");
+            chain.Remove(leaf);
+        }
+
+        // Do not download missing intermediate certificates.
+        return SslStreamCertificateContext.Create(leaf, chain, offline: true);
+    }
+
+    /// <summary>.NET's message names the algorithm only by its OID (RFC 8410 §3).</summary>
+    private static string? FindUnsupportedKey(CryptographicException failure) =>
+        failure.Message.Contains("1.3.101.112", StringComparison.Ordinal) ? "Ed25519"
+        : failure.Message.Contains("1.3.101.113", StringComparison.Ordinal) ? "Ed448"
+        : null;
 
     private static bool IsPem(string text) => text.Contains("-----BEGIN ", StringComparison.Ordinal);
 

@@ -1,6 +1,7 @@
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Etcd;
 using ActorQuorum.Replicas;
+using ActorQuorum.Tls;
 
 namespace ActorQuorum.Cli.Doctor;
 
@@ -11,7 +12,7 @@ namespace ActorQuorum.Cli.Doctor;
 /// <param name="members">All members.</param>
 /// <param name="now">This machine's time.</param>
 /// <param name="ownCertificateEnd">When the certificate of the command expires, if it has one.</param>
-internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateTimeOffset now, DateTime? ownCertificateEnd)
+internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateTimeOffset now, Expiry? ownCertificateEnd)
 {
     private readonly ExaminedMember[] _answering = [.. members.Where(member => member.Status is not null)];
     private readonly List<StatusProblem> _problems = [.. ProblemOutput.Merge(members.Select(each => each.Status).OfType<StatusResponse>())];
@@ -97,9 +98,9 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
     private Check CheckCertificates()
     {
         var check = CheckEach("certificates", MemberFacts.AddCertificates, ProblemKind.CertificateExpiring, ProblemKind.TlsFilesUnusable);
-        if (ownCertificateEnd is not { } end) return check;
-        check.Facts.Add($"this client until {MemberFacts.ToDay(end)}");
-        if (OlderMembers.CheckExpiry("The certificate of this client", end, now) is { } own) check.Fail(own.Description, own.Remedy);
+        if (ownCertificateEnd is not { } expiry) return check;
+        check.Facts.Add($"this client until {MemberFacts.ToDay(expiry.Time)}");
+        if (OlderMembers.CheckExpiry("The certificate of this client", expiry, now) is { } own) check.Fail(own.Description, own.Remedy);
         return check;
     }
 

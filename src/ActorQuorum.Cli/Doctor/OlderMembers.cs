@@ -3,6 +3,7 @@ using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Etcd;
 using ActorQuorum.Replicas;
+using ActorQuorum.Tls;
 
 namespace ActorQuorum.Cli.Doctor;
 
@@ -10,8 +11,6 @@ namespace ActorQuorum.Cli.Doctor;
 internal static class OlderMembers
 {
     private const ulong MaxLagEntries = 5000;
-
-    private static readonly TimeSpan s_minValidity = TimeSpan.FromDays(14);
 
     public static IEnumerable<NodeProblem> FindProblems(IReadOnlyList<ExaminedMember> answering, DateTimeOffset now)
     {
@@ -22,9 +21,9 @@ internal static class OlderMembers
         return found.OfType<NodeProblem>().Distinct();
     }
 
-    public static NodeProblem? CheckExpiry(string what, DateTimeOffset end, DateTimeOffset now) => end - now < s_minValidity
+    public static NodeProblem? CheckExpiry(string what, Expiry expiry, DateTimeOffset now) => expiry.IsNear(now)
         ? new(
-            ProblemKind.CertificateExpiring, $"{what} {(end < now ? "expired" : "expires")} on {MemberFacts.ToDay(end)}.",
+            ProblemKind.CertificateExpiring, $"{what} {(expiry.Time < now ? "expired" : "expires")} on {MemberFacts.ToDay(expiry.Time)}.",
             "Replace the file (docs/operate/certificates.md).")
         : null;
 
@@ -56,7 +55,7 @@ internal static class OlderMembers
             var what = $"The certificate in {certificate.Setting} of {name}";
             yield return certificate.ExpiresMs == 0
                 ? new(ProblemKind.TlsFilesUnusable, $"{what} cannot be read.", "Repair the file before the member stops.")
-                : CheckExpiry(what, DateTimeOffset.FromUnixTimeMilliseconds(certificate.ExpiresMs), now);
+                : CheckExpiry(what, Expiry.At(DateTimeOffset.FromUnixTimeMilliseconds(certificate.ExpiresMs)), now);
         }
     }
 

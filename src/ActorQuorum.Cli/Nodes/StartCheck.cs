@@ -53,6 +53,8 @@ internal static class StartCheck
             using var port = new PortTls(settings, static _ => { }, TimeProvider.System);
             port.RecallLists(options.DataDirectory);
             foreach (var fault in port.Faults) yield return $"{fault.Description} {fault.Remedy}";
+            foreach (var end in port.Loaded.Ends.Where(end => end.Time < DateTimeOffset.UtcNow))
+                yield return $"The certificate in {end.File.Name} expired at {end.Time:u}. Put a renewed one into {end.File.Path}.";
         }
     }
 

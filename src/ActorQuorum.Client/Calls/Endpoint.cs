@@ -3,6 +3,7 @@ using ActorQuorum.Client.Streamed;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Tls;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
@@ -49,7 +50,7 @@ internal sealed class Endpoint : IDisposable
     public Login? Login { get; }
 
     /// <summary>When the client's certificate expires, if there is one.</summary>
-    public DateTime? CertificateEnd => _dialer.Tls?.CertificateEnd;
+    public Expiry? CertificateExpiry => _dialer.Tls?.CertificateExpiry;
 
     /// <summary>When the node last failed to answer; 0 if it has answered since.</summary>
     public long FailedAt

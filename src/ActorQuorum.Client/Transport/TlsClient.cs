@@ -31,7 +31,7 @@ internal sealed class TlsClient
 
     public bool HasCertificate => _certificate is not null;
 
-    public DateTime? CertificateEnd => _certificate?.Current.GetEnd();
+    public Expiry? CertificateExpiry => _certificate is null ? null : Expiry.Of(_certificate.Current);
 
     /// <summary>Uses the system trust store and no client certificate.</summary>
     public static TlsClient CreateDefault(TlsSettingNames names) => new(null, null, names);
@@ -105,8 +105,10 @@ internal sealed class TlsClient
     /// <summary>Returns why a server's certificate is refused, or null.</summary>
     private string? Validate(string host, X509Certificate? presented, X509Chain? chain, SslPolicyErrors errors)
     {
-        if (errors == SslPolicyErrors.None) return null;
         if (presented is not X509Certificate2 certificate) return "it has no certificate";
+        if (_trust is not null && errors != SslPolicyErrors.None && chain?.BuildToAnchor(certificate) == true)
+            errors &= ~SslPolicyErrors.RemoteCertificateChainErrors;
+        if (errors == SslPolicyErrors.None) return null;
         if (errors == SslPolicyErrors.RemoteCertificateChainErrors && AlsoTrusts?.Invoke(certificate, chain) == true) return null;
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(

@@ -99,6 +99,8 @@ internal sealed class ClientTls : IDisposable
         // A member that is refused as a client still gets MemberAccess.
         bool Accepts(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
         {
+            if (errors != SslPolicyErrors.None && certificate is X509Certificate2 leaf && chain?.BuildToAnchor(leaf) == true)
+                errors &= ~SslPolicyErrors.RemoteCertificateChainErrors;
             validationError = Validate(certificate, chain, errors, files.Rules);
             if (certificate is not X509Certificate2 presented) return validationError is null;
             presentedChain = ChainLink.ListAll(presented, chain);
@@ -108,7 +110,7 @@ internal sealed class ClientTls : IDisposable
             if (Node?.Certificates?.Peers is not { } peers) return errors == SslPolicyErrors.None && HasMemberHost(presented);
             var verdict = peers.Loaded.JudgeMember(presented, chain);
             memberChain = verdict.Chain;
-            return verdict.Refusal is null;
+            return verdict.Refusal is null && (presented.ListsHosts() || HasPeerHost(presented));
         }
     }
 
@@ -116,6 +118,9 @@ internal sealed class ClientTls : IDisposable
     private bool HasMemberHost(X509Certificate2 certificate) => Node?.View?.Members.Any(
         member => HostAndPort.TryParse(member.ClientAddress) is { } at && certificate.MatchesHostname(at.Host, allowCommonName: false))
         ?? false;
+
+    private bool HasPeerHost(X509Certificate2 certificate) =>
+        Node?.View?.Members.Any(member => HostAndPort.TryParse(member.PeerAddress) is { } at && certificate.IsValidFor(at.Host)) ?? false;
 
     private void Close(ConnectionContext connection, string reason)
     {

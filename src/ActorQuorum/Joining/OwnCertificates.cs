@@ -47,7 +47,7 @@ internal static class OwnCertificates
             using var chain = new X509Chain { ChainPolicy = CertificateFile.CreatePolicy(port.Loaded.Authorities) };
             chain.ChainPolicy.ApplicationPolicy.Add(CertificateFile.ClientPurpose);
             chain.ChainPolicy.ExtraStore.AddRange(own.IntermediateCertificates.ToArray());
-            return !chain.Build(own.TargetCertificate) || port.Loaded.Rules.Check(own.TargetCertificate, chain) is not null;
+            return !chain.BuildToAnchor(own.TargetCertificate) || port.Loaded.Rules.Check(own.TargetCertificate, chain) is not null;
         }
         catch (IOException)
         {
@@ -64,7 +64,7 @@ internal static class OwnCertificates
             {
                 var authorities = CertificateFile.ReadAuthorities(path);
                 using var chain = CertificateFile.CreateServerChain(authorities, presented?.ChainPolicy.ExtraStore);
-                if (chain.Build(certificate)) return true;
+                if (chain.BuildToAnchor(certificate)) return true;
             }
 
             var isOutdated = presented?.ChainStatus.Any(each => each.Status.HasFlag(X509ChainStatusFlags.NotTimeValid)) == true;

@@ -28,6 +28,7 @@ internal sealed partial class RemotePeers : IPeers
 
     private readonly IActorRef _listener;
     private IActorRef _node = ActorRefs.Nobody;
+    private volatile bool _isStarted;
     private volatile bool _isStopped;
 
     /// <summary>Prepares the connections. Received messages are refused until <see cref="Start"/>.</summary>
@@ -36,6 +37,12 @@ internal sealed partial class RemotePeers : IPeers
         (_system, _options, _logger) = ((ExtendedActorSystem)system, options, logger);
         _throttle = new LogThrottle(options.Time, options.WarningPeriod);
         foreach (var (id, address) in options.Peers) Add(id, address);
+        var admission = PeerAdmission.Get(system);
+        var dialHosts = options.DialAddresses.Values.Select(address => HostAndPort.TryParse(address)?.Host).OfType<string>();
+        admission.MemberHosts = _peers.Select(peer => peer.Value.Address.Host).Concat(dialHosts);
+
+        // A node without peers must hear another cluster that counts it as a member, and has no member that a caller could pose as.
+        admission.AdmitsUnknownHosts = () => !_isStarted || _peers.IsEmpty || options.AcceptsUnknownPeers?.Invoke() == true;
 
         // Subscribe now: Akka reports a new connection only once, and the node's actors may open one before Start is called.
         _listener = _system.SystemActorOf(Props.Create(() => new ConnectionActor(this)), "peers");
@@ -54,6 +61,7 @@ internal sealed partial class RemotePeers : IPeers
     public void Start(IActorRef node)
     {
         _node = node;
+        _isStarted = true;
         InboundPeers.Get(_system).Open(this);
     }
 

@@ -129,7 +129,7 @@ internal enum ProblemKind
     /// <summary>A handler seems to have changed before feature level 11, while every member still executes the commands.</summary>
     ProcessorChanged = 63,
 
-    /// <summary>A loaded certificate ends within 14 days, or has ended.</summary>
+    /// <summary>A loaded certificate has expired, or is in the last fifth of its lifetime and expires within 14 days.</summary>
     CertificateExpiring = 70,
 
     /// <summary>The files for TLS cannot be loaded again, or would fail the next start.</summary>

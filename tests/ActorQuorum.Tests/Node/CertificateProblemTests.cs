@@ -40,14 +40,31 @@ public sealed class CertificateProblemTests : IDisposable
     public async Task A_certificate_that_ends_soon_is_a_problem_and_a_broken_list_does_not_block_its_renewal()
     {
         WriteCertificate(_authority, days: 14);
+        _time.Advance(TimeSpan.FromDays(11));
         Open();
         _problems.All.ShouldHaveSingleItem().Kind.ShouldBe(ProblemKind.CertificateExpiring);
 
         Write("list", "");
-        WriteCertificate(_authority, days: 16);
+        WriteCertificate(_authority, days: 50);
         await CheckAsync();
 
         _problems.All.ShouldHaveSingleItem().Description.ShouldContain("the next start would fail");
+    }
+
+    [Theory]
+    [InlineData(3, 2.3, false)]
+    [InlineData(3, 2.5, true)]
+    [InlineData(3, 3.1, true)]
+    [InlineData(85, 70.9, false)]
+    [InlineData(85, 71.1, true)]
+    public void The_warning_covers_the_last_fifth_of_the_lifetime_and_at_most_14_days(int lifetimeDays, double ageDays, bool isProblem)
+    {
+        WriteCertificate(_authority, days: lifetimeDays);
+        _time.SetUtcNow(s_start.AddDays(ageDays));
+
+        Open();
+
+        _problems.All.Select(problem => problem.Kind).ShouldBe(isProblem ? [ProblemKind.CertificateExpiring] : []);
     }
 
     [Theory]

@@ -40,5 +40,5 @@ internal static class DoctorCommand
     }
 
     private static IReadOnlyList<Check> Judge(EtcdClient etcd, ExaminedMember[] members) =>
-        new ClusterChecks(members, DateTimeOffset.UtcNow, etcd.Endpoints[0].CertificateEnd).Run();
+        new ClusterChecks(members, DateTimeOffset.UtcNow, etcd.Endpoints[0].CertificateExpiry).Run();
 }

@@ -6,8 +6,6 @@ namespace ActorQuorum.Node.Checks;
 /// <summary>Reports the problems of the certificates that a node's ports have loaded. The ports' own timers drive it.</summary>
 internal sealed class NodeCertificates(string node, Func<ProblemBoard> getProblems, TimeProvider time)
 {
-    private static readonly TimeSpan s_warningTime = TimeSpan.FromDays(14);
-
     private readonly Lock _gate = new();
 
     /// <summary>Null for a node in memory.</summary>
@@ -58,7 +56,7 @@ internal sealed class NodeCertificates(string node, Func<ProblemBoard> getProble
     private void ReportEnds(ProblemBoard problems)
     {
         var now = time.GetUtcNow();
-        var ending = Ends.Where(end => end.Time - now < s_warningTime).ToList();
+        var ending = Ends.Where(end => end.Expiry.IsNear(now)).ToList();
         if (ending.MinBy(end => end.Time) is not { } first)
         {
             problems.Clear(ProblemKind.CertificateExpiring);

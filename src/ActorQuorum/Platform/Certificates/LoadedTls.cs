@@ -27,7 +27,7 @@ internal sealed class LoadedTls
         Rules = new(settings.Section, Lists, settings.CommonNames, settings.HostNames);
         _listsItself = previous is { _listsItself: true } || Rules.IsAllowed(certificate.TargetCertificate);
         Ends = [.. ListEnds()];
-        Faults = [.. FindFaults(foreignIssuer, dropped?.FindTrustedIssuer(signers))];
+        Faults = [.. FindFaults(foreignIssuer, lists?.FindDeltaWithoutBase(), dropped?.FindTrustedIssuer(signers))];
     }
 
     public SslStreamCertificateContext Certificate { get; }
@@ -54,7 +54,7 @@ internal sealed class LoadedTls
         // For an inbound connection, SslStream requires only the clientAuth extended key usage, which user certificates also have.
         // Build a separate chain that requires serverAuth, so that a user cannot pose as a member.
         using var chain = CertificateFile.CreateServerChain(Authorities, presentedChain?.ChainPolicy.ExtraStore);
-        if (chain.Build(member)) return new(Rules.Check(member, chain)) { Chain = ChainLink.ListAll(member, chain) };
+        if (chain.BuildToAnchor(member)) return new(Rules.Check(member, chain)) { Chain = ChainLink.ListAll(member, chain) };
         return new(CertificateFile.Explain(
             member, chain, "it presented a user certificate instead of a member certificate",
             "its certificate is not signed by this cluster's CA"));
@@ -62,16 +62,16 @@ internal sealed class LoadedTls
 
     private IEnumerable<CertificateEnd> ListEnds()
     {
-        yield return new(_settings.Certificate, Certificate.GetEnd(), IsAuthority: false);
+        yield return new(_settings.Certificate, Expiry.Of(Certificate), IsAuthority: false);
         if (_settings.Authority is not { } file) yield break;
 
         // During a change of the authority, the file has two. The one that has signed the node's certificate counts.
-        var issuer = (Certificate.IntermediateCertificates.LastOrDefault() ?? Certificate.TargetCertificate).Issuer;
-        var inUse = Authorities.MaxBy(authority => (authority.Subject == issuer, authority.NotAfter))!;
-        yield return new(file, inUse.NotAfter, IsAuthority: true);
+        var issuers = Certificate.IntermediateCertificates.Append(Certificate.TargetCertificate).Select(link => link.Issuer).ToList();
+        var inUse = Authorities.MaxBy(authority => (issuers.Contains(authority.Subject), authority.NotAfter))!;
+        yield return new(file, Expiry.Of(inUse), IsAuthority: true);
     }
 
-    private IEnumerable<TlsFault> FindFaults(string? foreignIssuer, string? droppedIssuer)
+    private IEnumerable<TlsFault> FindFaults(string? foreignIssuer, string? deltaIssuer, string? droppedIssuer)
     {
         var file = _settings.Certificate;
         if (foreignIssuer is not null && _settings is { RevocationList: { } list, Authority: { } authority })
@@ -82,12 +82,20 @@ internal sealed class LoadedTls
                 $"Replace {list.Path} with the CRL of a trusted CA. If an intermediate CA issued the CRL, "
                 + $"add that CA's certificate to {authority.Path}.");
         }
+        else if (deltaIssuer is not null && _settings.RevocationList is { } delta)
+        {
+            yield return new(
+                $"{delta.Name} has a delta CRL from \"{deltaIssuer}\" without its base CRL. "
+                + "Only nodes that had already loaded the base CRL still enforce it.",
+                $"Add that CA's newest complete CRL to {delta.Path}.");
+        }
         else if (droppedIssuer is not null && _settings.RevocationList is { } incomplete)
         {
             yield return new(
                 $"{incomplete.Name} no longer has the newest CRL from \"{droppedIssuer}\". "
                 + "Only nodes that had already loaded that CRL still enforce it.",
-                $"Put the newest CRLs of all CAs into {incomplete.Path}. To readmit a certificate, issue a new CRL.");
+                $"Put the newest CRLs of all CAs into {incomplete.Path}, including every partition. "
+                + "To readmit a certificate, issue a new complete CRL.");
         }
 
         if (!Handshake.Fits(Certificate.TargetCertificate))
@@ -113,7 +121,7 @@ internal sealed class LoadedTls
 
         // The result is kept, so it must not depend on the time.
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
-        if (!chain.Build(own)) return $"is not a member certificate from a CA in {_settings.Authority!.Name}";
+        if (!chain.BuildToAnchor(own)) return $"is not a member certificate from a CA in {_settings.Authority!.Name}";
         if (Rules.CheckRevocation(ChainLink.ListAll(own, chain)) is not null) return "is revoked";
         if (_listsItself && !Rules.IsAllowed(own)) return $"has no name from {_settings.Section}.allowed-common-names or allowed-hostnames";
         var canBeDialled = Uri.CheckHostName(host) != UriHostNameType.Unknown && !new HostAndPort(host, 0).HasWildcard;
@@ -121,7 +129,10 @@ internal sealed class LoadedTls
     }
 }
 
-internal sealed record CertificateEnd(FileSetting File, DateTimeOffset Time, bool IsAuthority);
+internal sealed record CertificateEnd(FileSetting File, Expiry Expiry, bool IsAuthority)
+{
+    public DateTimeOffset Time => Expiry.Time;
+}
 
 internal sealed record TlsFault(string Description, string Remedy);
 

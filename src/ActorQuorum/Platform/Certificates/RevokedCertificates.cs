@@ -1,5 +1,4 @@
 using System.Formats.Asn1;
-using System.Numerics;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Tls;
@@ -12,15 +11,6 @@ internal sealed class RevokedCertificates
 {
     private const int MaxFileBytes = 16 << 20;
 
-    private static readonly HashAlgorithmName[] s_hashes = [HashAlgorithmName.SHA256, HashAlgorithmName.SHA384, HashAlgorithmName.SHA512];
-
-    /// <summary>RSA and ECDSA, each with those hashes.</summary>
-    private static readonly string[] s_verifiableAlgorithms =
-    [
-        "1.2.840.113549.1.1.11", "1.2.840.113549.1.1.12", "1.2.840.113549.1.1.13",
-        "1.2.840.10045.4.3.2", "1.2.840.10045.4.3.3", "1.2.840.10045.4.3.4",
-    ];
-
     private readonly List<RevocationList> _lists = [];
 
     /// <param name="path">A PEM or DER file with one or more lists.</param>
@@ -32,7 +22,7 @@ internal sealed class RevokedCertificates
             foreach (var block in CertificateFile.ReadBlocks(path, "X509 CRL", MaxFileBytes))
             {
                 var lists = new AsnReader(block, AsnEncodingRules.BER);
-                do _lists.Add(Read(lists.PeekEncodedValue(), lists.ReadSequence()));
+                do _lists.Add(new(lists.ReadEncodedValue()));
                 while (lists.HasData);
             }
         }
@@ -49,78 +39,37 @@ internal sealed class RevokedCertificates
 
     /// <summary>Returns the issuer of a list that one of the authorities has made, or null.</summary>
     public string? FindTrustedIssuer(IReadOnlyList<X509Certificate2> authorities) =>
-        _lists.Find(list => authorities.Any(authority => IsFrom(list, authority)))?.Issuer;
-
-    /// <summary>
-    /// Returns the earlier lists that revoke something, and that these lists do not replace. Only a list of the same authority does that.
-    /// An older one must also revoke the same certificates.
-    /// </summary>
-    public RevokedCertificates FindDropped(IEnumerable<RevokedCertificates> earlier, IReadOnlyList<X509Certificate2> authorities)
-    {
-        var revoking = earlier.SelectMany(file => file._lists).Where(old => old.Serials.Count > 0);
-        var dropped = revoking.Where(old => !_lists.Exists(list => Replaces(list, old)));
-        return new(dropped.DistinctBy(old => Convert.ToHexString(old.Signature)));
-
-        bool Replaces(RevocationList list, RevocationList old) => authorities.FirstOrDefault(known => IsFrom(old, known)) is { } authority
-            ? IsFrom(list, authority) && Follows(list, old)
-            : list.Issuer == old.Issuer && (Follows(list, old) || authorities.Any(known => IsFrom(list, known)));
-
-        static bool Follows(RevocationList list, RevocationList old) =>
-            list.IssuedAt >= old.IssuedAt || list.Serials.IsSupersetOf(old.Serials);
-    }
-
-    /// <summary>Some tools spell the issuer differently in a list. Its signature then shows whose list it is.</summary>
-    public bool Contains(ChainLink link) => _lists.Exists(
-        list => list.Serials.Contains(link.Serial) && (list.Issuer == link.IssuerName || IsSignedBy(list, link.IssuerBytes)));
+        _lists.Find(list => authorities.Any(list.IsFrom))?.Issuer;
 
     /// <summary>Returns the issuer of a list that none of the authorities has made, or null. Two authorities can share a name.</summary>
     public string? FindForeignIssuer(IReadOnlyList<X509Certificate2> authorities) =>
-        _lists.Find(list => !authorities.Any(authority => IsFrom(list, authority)))?.Issuer;
+        _lists.Find(list => !authorities.Any(list.IsFrom))?.Issuer;
 
-    private static bool IsFrom(RevocationList list, X509Certificate2 authority) =>
-        s_verifiableAlgorithms.Contains(list.Algorithm) ? IsSignedBy(list, authority) : list.Issuer == authority.SubjectName.Name;
+    /// <summary>Returns the issuer of a delta CRL that has no base CRL beside it, or null.</summary>
+    public string? FindDeltaWithoutBase() =>
+        _lists.Find(delta => delta.IsDelta && !_lists.Exists(list => !list.IsDelta && list.Issuer == delta.Issuer))?.Issuer;
 
-    private static bool IsSignedBy(RevocationList list, byte[]? issuerBytes)
+    /// <summary>
+    /// Returns the earlier CRLs that must stay in force, because these CRLs do not replace them. A CRL replaces an earlier one of the same
+    /// CA if it revokes the same certificates, or if it is newer and complete for the earlier one's scope. For example, a delta CRL or
+    /// another partition omits certificates that are still revoked.
+    /// </summary>
+    public RevokedCertificates FindDropped(IEnumerable<RevokedCertificates> earlier, IReadOnlyList<X509Certificate2> authorities)
     {
-        if (issuerBytes is null) return false;
-        using var issuer = X509CertificateLoader.LoadCertificate(issuerBytes);
-        return IsSignedBy(list, issuer);
+        var revoking = earlier.SelectMany(file => file._lists).Where(old => !old.IsEmpty);
+        var dropped = revoking.Where(old => !_lists.Exists(list => Replaces(list, old)));
+        return new(dropped.DistinctBy(old => Convert.ToHexString(old.Signature)));
+
+        bool Replaces(RevocationList list, RevocationList old)
+        {
+            var authority = authorities.FirstOrDefault(old.IsFrom);
+            if (authority is null ? list.Issuer != old.Issuer : !list.IsFrom(authority)) return false;
+
+            // A trusted CA's CRL also replaces a newer one from an untrusted CA with the same name.
+            var takesPrecedence = list.Follows(old) || (authority is null && authorities.Any(list.IsFrom));
+            return (takesPrecedence && list.CoversScopeOf(old)) || list.RevokesAllOf(old);
+        }
     }
 
-    private static bool IsSignedBy(RevocationList list, X509Certificate2 issuer)
-    {
-        using var rsa = issuer.GetRSAPublicKey();
-        using var ecdsa = issuer.GetECDsaPublicKey();
-        return s_hashes.Any(hash =>
-            rsa?.VerifyData(list.SignedBytes.Span, list.Signature, hash, RSASignaturePadding.Pkcs1)
-            ?? ecdsa?.VerifyData(list.SignedBytes.Span, list.Signature, hash, DSASignatureFormat.Rfc3279DerSequence)
-            ?? false);
-    }
-
-    private static bool IsTime(Asn1Tag tag) => tag == Asn1Tag.UtcTime || tag == Asn1Tag.GeneralizedTime;
-
-    private static RevocationList Read(ReadOnlyMemory<byte> encoded, AsnReader signed)
-    {
-        var signedBytes = signed.PeekEncodedValue();
-        var list = signed.ReadSequence();
-
-        // Both parts name the algorithm of the signature. The list can begin with a version.
-        var algorithm = signed.ReadSequence().ReadObjectIdentifier();
-        var signature = signed.ReadBitString(out _);
-        if (list.PeekTag() == Asn1Tag.Integer) list.ReadEncodedValue();
-        list.ReadSequence();
-        var issuer = new X500DistinguishedName(list.ReadEncodedValue().Span).Name;
-        if (!IsTime(list.PeekTag())) throw new AsnContentException();
-        var issuedAt = list.PeekTag() == Asn1Tag.UtcTime ? list.ReadUtcTime() : list.ReadGeneralizedTime();
-        while (list.HasData && IsTime(list.PeekTag())) list.ReadEncodedValue();
-        HashSet<BigInteger> serials = [];
-        var entries = list.HasData && list.PeekTag() == Asn1Tag.Sequence ? list.ReadSequence() : null;
-        while (entries is { HasData: true })
-            serials.Add(new(entries.ReadSequence().ReadIntegerBytes().Span, isUnsigned: true, isBigEndian: true));
-        return new(issuer, serials, signedBytes, algorithm, signature, issuedAt, encoded);
-    }
-
-    private sealed record RevocationList(
-        string Issuer, HashSet<BigInteger> Serials, ReadOnlyMemory<byte> SignedBytes, string Algorithm, byte[] Signature,
-        DateTimeOffset IssuedAt, ReadOnlyMemory<byte> Encoded);
+    public bool Contains(ChainLink link) => _lists.Exists(list => list.Contains(link));
 }

@@ -63,6 +63,26 @@ internal readonly struct RemoteFrame
         return true;
     }
 
+    /// <summary>Returns the host that the sender of Akka's handshake advertises, or an empty string for any other frame.</summary>
+    /// <remarks><c>AkkaProtocolMessage { 2: AkkaControlMessage { 2: AkkaHandshakeInfo { 1: AddressData { 2: hostname } } } }</c></remarks>
+    public static string ReadAdvertisedHost(ReadOnlyMemory<byte> frame)
+    {
+        foreach (var number in (ReadOnlySpan<int>)[2, 2, 1, 2])
+        {
+            var reader = new WireReader(frame.Span);
+            var content = ReadOnlyMemory<byte>.Empty;
+            while (reader.Next())
+            {
+                if (reader.Tag == WireReader.MakeTag(number, WireType.Length)) content = reader.Bytes(frame);
+                else reader.Skip();
+            }
+
+            frame = content;
+        }
+
+        return Encoding.UTF8.GetString(frame.Span);
+    }
+
     /// <summary>Returns the number of bytes written. Large payloads go into <paramref name="shared"/>, unless it is null.</summary>
     public int WriteTo(Span<byte> frame, List<SharedPayload>? shared = null)
     {

@@ -29,6 +29,10 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     /// <summary>Whether <see cref="TakeComplete"/> has left the beginning of a frame.</summary>
     public bool IsInsideFrame => _end > _start;
 
+    /// <summary>The payload of the first frame, once <see cref="HasFirstFrame"/> is true. The frame stays in the buffer.</summary>
+    public ReadOnlyMemory<byte> FirstFrame =>
+        _buffer.AsMemory(_start + PrefixBytes, BinaryPrimitives.ReadInt32LittleEndian(_buffer.AsSpan(_start)));
+
     /// <summary>Whether the first frame of a connection has arrived.</summary>
     /// <exception cref="IOException">The received bytes cannot be Akka's handshake.</exception>
     public bool HasFirstFrame()

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Platform.Files;
@@ -238,6 +239,15 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             {
                 if (await received.FillAsync(handshake.Token).ConfigureAwait(false)) continue;
                 throw new IOException("it disconnected before sending a message");
+            }
+
+            if (stream is SslStream secured)
+            {
+                var rejection = await PeerAdmission.Get(System).CheckAsync(
+                    (X509Certificate2)secured.RemoteCertificate!, RemoteFrame.ReadAdvertisedHost(received.FirstFrame),
+                    _tls!.Loaded.Certificate.TargetCertificate, Options.Host, handshake.Token).ConfigureAwait(false);
+                verdict = verdict with { Refusal = rejection };
+                if (rejection is not null) throw new IOException(rejection);
             }
 
             network.IsEstablished = true;

@@ -1,5 +1,7 @@
+using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.EndToEnd.Tests.Problems.Rig;
+using ActorQuorum.Platform.Certificates;
 
 namespace ActorQuorum.EndToEnd.Tests.Problems.Scenarios;
 
@@ -9,9 +11,16 @@ internal static class TlsFiles
     public static async Task InstallShortCertificateAsync(Trial trial)
     {
         await StartAsync(trial);
-        await IssueAsync(trial, days: 5);
+        using var authority = new DevelopmentAuthority(
+            X509Certificate2.CreateFromPemFile(trial.GetPath("ca.crt"), trial.GetPath("ca.key")));
+
+        // The CA has been valid for an hour, so this certificate is in the last fifth of its lifetime.
+        using var old = authority.IssueForNode("n1", ["127.0.0.1"], authority.Certificate.NotBefore, DateTimeOffset.UtcNow.AddMinutes(10));
+        using var key = old.GetECDsaPrivateKey()!;
+        await File.WriteAllTextAsync(trial.GetPath("n1.key"), key.ExportPkcs8PrivateKeyPem());
+        await File.WriteAllTextAsync(trial.GetPath("n1.crt"), old.ExportCertificatePem());
         await trial.SeeAsync(trial.N1);
-        await IssueAsync(trial, days: 365);
+        await IssueAsync(trial);
     }
 
     public static async Task TruncateKeyAsync(Trial trial)
@@ -27,7 +36,7 @@ internal static class TlsFiles
     private static async Task StartAsync(Trial trial)
     {
         trial.Create(1);
-        await IssueAsync(trial, days: 365);
+        await IssueAsync(trial);
         await File.AppendAllTextAsync(trial.N1.Member.ConfigFile, $$"""
             akka.remote.socket.tls {
               enabled = on
@@ -38,9 +47,9 @@ internal static class TlsFiles
         await trial.StartAsync();
     }
 
-    private static async Task IssueAsync(Trial trial, int days)
+    private static async Task IssueAsync(Trial trial)
     {
         File.Delete(trial.GetPath("n1.crt"));
-        await CliProcess.SucceedAsync("certs", "n1=127.0.0.1", "--dir", trial.GetPath(""), "--days", $"{days}");
+        await CliProcess.SucceedAsync("certs", "n1=127.0.0.1", "--dir", trial.GetPath(""));
     }
 }

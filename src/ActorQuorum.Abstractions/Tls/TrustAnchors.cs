@@ -1,0 +1,51 @@
+using System.Security.Cryptography.X509Certificates;
+
+namespace ActorQuorum.Tls;
+
+/// <summary>
+/// Validates a certificate against a CA file in which every CA is a trust anchor (RFC 5280 §6.1), as in etcd. .NET alone
+/// trusts only self-signed roots, so a cluster with an intermediate CA would have to trust all other CAs under the same root.
+/// </summary>
+internal static class TrustAnchors
+{
+    /// <summary>Like <see cref="X509Chain.Build"/>, but the chain may end at any CA in the policy's custom trust store.</summary>
+    public static bool BuildToAnchor(this X509Chain chain, X509Certificate2 certificate)
+    {
+        if (chain.Build(certificate)) return true;
+
+        // The peer can present another edition of a trusted CA's certificate, but only the edition in the CA file counts.
+        var policy = chain.ChainPolicy;
+        var editions = policy.ExtraStore.Where(each => policy.CustomTrustStore.Any(anchor => IsSameAuthority(anchor, each))).ToList();
+        editions.ForEach(policy.ExtraStore.Remove);
+        if (editions.Count > 0 && chain.Build(certificate)) return true;
+
+        var ignoresTime = policy.VerificationFlags.HasFlag(X509VerificationFlags.IgnoreNotTimeValid);
+        var tolerated = X509ChainStatusFlags.PartialChain | (ignoresTime ? X509ChainStatusFlags.NotTimeValid : 0);
+        for (var i = 0; i < chain.ChainElements.Count; i++)
+        {
+            var element = chain.ChainElements[i];
+            if (element.ChainElementStatus.Any(status => (status.Status & ~tolerated) != 0)) return false;
+
+            // OpenSSL does not check the dates of the last certificate in a partial chain.
+            if (i > 0 && IsAnchor(chain, element)) return ignoresTime || IsCurrent(element.Certificate);
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether a built chain reaches a trusted CA. The chain can still be invalid.</summary>
+    public static bool HasAnchor(this X509Chain chain) => chain.ChainElements.Any(element => IsAnchor(chain, element))
+        || !chain.ChainStatus.Any(each => (each.Status & (X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot)) != 0);
+
+    private static bool IsAnchor(X509Chain chain, X509ChainElement element) =>
+        chain.ChainPolicy.CustomTrustStore.Any(anchor => anchor.RawDataMemory.Span.SequenceEqual(element.Certificate.RawDataMemory.Span));
+
+    private static bool IsCurrent(X509Certificate2 certificate)
+    {
+        var now = DateTime.UtcNow;
+        return certificate.NotBefore.ToUniversalTime() <= now && now <= certificate.NotAfter.ToUniversalTime();
+    }
+
+    private static bool IsSameAuthority(X509Certificate2 one, X509Certificate2 other) =>
+        one.Subject == other.Subject && one.GetPublicKey().AsSpan().SequenceEqual(other.GetPublicKey());
+}

@@ -1,0 +1,59 @@
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Certificates;
+using Akka.Actor;
+
+namespace ActorQuorum.Remoting.Sockets;
+
+/// <summary>
+/// Decides whether the certificate of an incoming connection belongs to a member, because the members' CA may also sign the certificates
+/// of users and services. The certificate must be valid for a host at which this node dials a member, which outgoing connections require
+/// anyway. The connection's source address does not matter, so that members can be behind NAT or a proxy.
+/// </summary>
+/// <remarks>
+/// A node cannot know the host of a member that was added or moved while the node was down. So while its list of members may be outdated,
+/// it also admits a certificate that is valid for the host that the caller advertises, if that host exists.
+/// </remarks>
+internal sealed class PeerAdmission : IExtension
+{
+    /// <summary>A live view of the other members' hosts, which any thread can enumerate.</summary>
+    public IEnumerable<string> MemberHosts { get; set; } = [];
+
+    /// <summary>Returns whether a host that is not in <see cref="MemberHosts"/> may connect now.</summary>
+    public Func<bool> AdmitsUnknownHosts { get; set; } = static () => true;
+
+    public static PeerAdmission Get(ActorSystem system) => system.WithExtension<PeerAdmission, Provider>();
+
+    /// <summary>Returns why a certificate with a valid chain is rejected, or null.</summary>
+    /// <param name="certificate">The caller's certificate.</param>
+    /// <param name="advertisedHost">The host in the caller's Akka handshake, or an empty string.</param>
+    /// <param name="own">This node's certificate.</param>
+    /// <param name="ownHost">This node's host, which other members can share.</param>
+    /// <param name="cancellationToken">Ends the wait for the name server.</param>
+    public async Task<string?> CheckAsync(
+        X509Certificate2 certificate, string advertisedHost, X509Certificate2 own, string ownHost, CancellationToken cancellationToken)
+    {
+        const string NotForMember = "its certificate is not valid for the host of a member's peer address";
+        if (MemberHosts.Append(ownHost).Any(host => certificate.IsValidFor(host))) return null;
+
+        // A common name is usually a user's name, unless this cluster's certificates name their hosts that way.
+        if (!certificate.IsValidFor(advertisedHost, allowsCommonName: !own.ListsHosts())) return NotForMember;
+        if (!AdmitsUnknownHosts()) return $"{NotForMember}: the caller was removed, or this node has not learned of it yet";
+        try
+        {
+            // Some CAs, such as Vault, copy a user's name into the subject alternative names.
+            await new HostAndPort(advertisedHost.Trim('[', ']'), 0).ResolveAsync(cancellationToken).ConfigureAwait(false);
+            return null;
+        }
+        catch (SocketException)
+        {
+            return $"{NotForMember}, and the caller's host does not resolve";
+        }
+    }
+
+    private sealed class Provider : ExtensionIdProvider<PeerAdmission>
+    {
+        public override PeerAdmission CreateExtension(ExtendedActorSystem system) => new();
+    }
+}

@@ -1,0 +1,106 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Tests.ActorSystems;
+using ActorQuorum.Tests.Platform;
+
+namespace ActorQuorum.Tests.Remoting;
+
+/// <summary>One CA signs members, users and services. Each caller's source address is 127.0.0.1, as if it were behind NAT.</summary>
+public sealed class PeerAdmissionTests : IDisposable
+{
+    private const string Rejection = "Closed a connection from 127.0.0.1";
+
+    private readonly OpenSsl _files = new();
+
+    public enum Receiver
+    {
+        KnowsCaller,
+        DialsCallerElsewhere,
+        KnowsOthers,
+        HasNoLeader,
+        IsAlone,
+    }
+
+    public void Dispose() => _files.Dispose();
+
+    [SkippableTheory]
+    [InlineData(Receiver.KnowsCaller, "n2", "IP:127.0.0.2", "127.0.0.2", true)]
+    [InlineData(Receiver.KnowsCaller, "127.0.0.2", "", "127.0.0.2", true)]
+    [InlineData(Receiver.KnowsCaller, "members", "IP:127.0.0.1,IP:127.0.0.2", "127.0.0.2", true)]
+    [InlineData(Receiver.DialsCallerElsewhere, "n2", "IP:127.0.0.9", "127.0.0.2", true)]
+    [InlineData(Receiver.HasNoLeader, "added", "IP:127.0.0.2", "127.0.0.2", true)]
+    [InlineData(Receiver.HasNoLeader, "added", "DNS:localhost", "localhost", true)]
+    [InlineData(Receiver.IsAlone, "other", "IP:127.0.0.2", "127.0.0.2", true)]
+    [InlineData(Receiver.KnowsCaller, "alice", "", "127.0.0.2", false)]
+    [InlineData(Receiver.KnowsCaller, "service", "IP:127.0.0.77", "127.0.0.2", false)]
+    [InlineData(Receiver.KnowsOthers, "service", "IP:127.0.0.2", "127.0.0.2", false)]
+    [InlineData(Receiver.HasNoLeader, "service", "IP:127.0.0.77", "127.0.0.2", false)]
+    [InlineData(Receiver.HasNoLeader, "localhost", "", "localhost", false)]
+    public async Task Only_a_certificate_for_a_member_is_admitted(
+        Receiver state, string commonName, string hosts, string advertisedHost, bool isAdmitted)
+    {
+        await _files.CreateRootAsync("ca");
+        await _files.IssueAsync("n1", "ca", "subjectAltName=IP:127.0.0.1");
+        await _files.IssueAsync("caller", "ca", hosts.Length > 0 ? $"subjectAltName={hosts}" : "", commonName);
+        using var elsewhere = new TcpListener(IPAddress.Parse("127.0.0.9"), 0);
+        elsewhere.Start();
+        await using var systems = new NodeSystems();
+        var receiver = new TestMember(
+            systems, 1, akka: CreateSettings(_files.GetPath("n1.pem"), _files.GetPath("ca.crt")), change: options => options with
+            {
+                AcceptsUnknownPeers = () => state == Receiver.HasNoLeader,
+                DialAddresses = state == Receiver.DialsCallerElsewhere
+                    ? new Dictionary<string, string> { ["n2"] = $"{elsewhere.LocalEndpoint}" }
+                    : options.DialAddresses,
+            });
+        var caller = new TestMember(
+            systems, 2, host: advertisedHost, akka: CreateSettings(_files.GetPath("caller.pem"), _files.GetPath("ca.crt")));
+        if (state is Receiver.KnowsCaller or Receiver.DialsCallerElsewhere) receiver.Peers.Connect(caller.Id, caller.Address);
+        else if (state != Receiver.IsAlone) receiver.Peers.Connect(new(3), new PeerAddress("n3", $"{elsewhere.LocalEndpoint}"));
+
+        (await IsAdmittedAsync(systems, caller, receiver)).ShouldBe(isAdmitted, string.Join('\n', systems.Loggers.Lines));
+    }
+
+    [SkippableTheory]
+    [InlineData("DNS:*.quorum.test", "n2.quorum.test", true)]
+    [InlineData("DNS:*.quorum.test", "n2.other.test", false)]
+    [InlineData("DNS:quorum_n2_1", "quorum_n2_1", true)]
+    [InlineData("IP:fe80::2", "[fe80::2%1]", true)]
+    public async Task Wildcards_and_unusual_hosts_match(string names, string host, bool isValid)
+    {
+        await _files.CreateRootAsync("ca");
+        await _files.IssueAsync("n2", "ca", $"subjectAltName={names}");
+        using var certificate = X509CertificateLoader.LoadCertificateFromFile(_files.GetPath("n2.crt"));
+
+        certificate.IsValidFor(host).ShouldBe(isValid);
+    }
+
+    [Theory]
+    [InlineData("member", true)]
+    [InlineData("alice", false)]
+    [InlineData("stranger", false)]
+    public async Task Certificates_from_cfssl_work_with_an_intermediate_CA(string name, bool isAdmitted)
+    {
+        var folder = Path.Combine(Repository.Root, "tests/Common/Cfssl").Replace('\\', '/');
+        await using var systems = new NodeSystems();
+        var receiver = new TestMember(systems, 1, akka: CreateSettings($"{folder}/member.pem", $"{folder}/cluster.crt"));
+        var caller = new TestMember(systems, 2, akka: CreateSettings($"{folder}/{name}.pem", $"{folder}/cluster.crt"));
+        receiver.Peers.Connect(caller.Id, caller.Address);
+
+        (await IsAdmittedAsync(systems, caller, receiver)).ShouldBe(isAdmitted, string.Join('\n', systems.Loggers.Lines));
+    }
+
+    private static string CreateSettings(string certificate, string authority) =>
+        $"akka.remote.socket.tls {{ enabled = on, certificate.path = \"{certificate}\", authority.path = \"{authority}\" }}\n";
+
+    private static async Task<bool> IsAdmittedAsync(NodeSystems systems, TestMember caller, TestMember receiver)
+    {
+        caller.Peers.Connect(receiver.Id, receiver.Address);
+        await Eventually.ShouldBeAsync(
+            () => caller.IsConnectedTo(receiver) || systems.Loggers.Has(Rejection), "the caller is admitted or rejected");
+        return caller.IsConnectedTo(receiver);
+    }
+}
