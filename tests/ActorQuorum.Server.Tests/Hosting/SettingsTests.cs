@@ -123,7 +123,8 @@ public sealed class SettingsTests
         app.Get<IOptions<Pair>>().Value.ShouldBeEquivalentTo(new Pair { Left = 1, Right = 3 });
         app.Configuration.GetSection("List").Get<int[]>().ShouldBe([4, 5]);
         (app.Configuration["List"], app.Configuration["Address"], app.Configuration["title"]).ShouldBe(("[4, 5]", "[::1]:80", "old"));
-        string.Join('\n', log.Warnings).ShouldMatch("^.*hides.*\n.*Half.*not a JSON object.*\n.*Broken.*not a JSON object.*\n.*too many values.*$");
+        string.Join('\n', log.Warnings)
+            .ShouldMatch("^.*hides.*\n.*Half.*not a JSON object.*\n.*Broken.*not a JSON object.*\n.*too many values.*$");
     }
 
     [Fact]

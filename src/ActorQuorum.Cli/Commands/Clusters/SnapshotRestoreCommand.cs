@@ -60,7 +60,8 @@ internal sealed class SnapshotRestoreCommand
         Print($"The new cluster is named {options.ClusterName}, and has the ID {identity.ClusterId:x16}. Its members are: {names}.");
         Console.WriteLine(options.Members.Count == 1
             ? "Start the node with the same name and cluster name."
-            : "Stop all members first: a cluster restored earlier from this file has the same ID, and this member would rejoin it.\n"
+            : "Before you start this member, make sure that no cluster from an earlier restore of this file is running: "
+                + "it has the same ID, and this member would rejoin it.\n"
                 + "Restore the same file with the same options on every member, and check that each prints this ID.\n"
                 + "Then start them all. The cluster elects its first leader when all members are running.");
     }
