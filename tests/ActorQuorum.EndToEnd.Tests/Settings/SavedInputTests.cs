@@ -35,7 +35,7 @@ public sealed class SavedInputTests : IDisposable
     [InlineData("\nsecret\n", "user add me", "the first line of standard input is blank")]
     [InlineData("", "put a $'K\\xf6ln'", "argument 3 has a byte that is not valid UTF-8")]
     [InlineData("", "lock a echo -n hi", "-n needs --config")]
-    [InlineData("", "put a --file /dev/zero", "larger than 67108864 bytes")]
+    [InlineData("", "put a --file /dev/zero", "exceeds the limit of 67108864 bytes")]
     [InlineData("", "user add me </dev/zero", "larger than 65536 bytes")]
     public async Task Ambiguous_input_is_refused_before_any_call(string latin1, string command, string message)
     {
