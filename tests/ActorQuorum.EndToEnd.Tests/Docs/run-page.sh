@@ -59,10 +59,6 @@ ready() { for name; do await "$name" 'serving clients'; await "$name" 'follows|i
 one_node() { sed -i '/n[23] {/d' cluster.conf; nodes n1; }
 
 # Preparations that several pages need.
-write_n4_conf() {
-  echo 'actorquorum { node.name = n4, cluster { id = local, members.n4 { peer = "127.0.0.1:7104", client = "127.0.0.1:2394" } } }' >n4.conf
-  add_join n4.conf
-}
 add_join() { echo 'actorquorum.cluster.join = ["127.0.0.1:2391", "127.0.0.1:2392", "127.0.0.1:2393"]' >>"$1"; }
 add_printed_tls_settings() { sed -n '/{$/,/^}/p' step.log >>cluster.conf; }
 can_write() { etcdctl --endpoints 127.0.0.1:2391 --command-timeout 1s put probe 1; }
