@@ -130,9 +130,10 @@ internal sealed class ClientGateway : IStoreGateway
             IsNewMethod = isJournal, HasEncodedHeader = !isJournal && kind != CommandKind.Process,
             IdempotencyKey = isJournal || key.IsEmpty ? null : key.ToArray(),
         };
+        var floor = _session.Rollbacks.GetFloor();
         var writing = _session.Runner.CallAsync(new RawCall(kind, method, message), rules, cancellationToken);
         var read = isJournal ? ReadJournalAnswer : kind == CommandKind.Process ? ReadProcessAnswer : _readAnswer;
-        return ReadAsync(writing, read, command, isWrite: true);
+        return ReadAsync(writing, read, command, isWrite: true, floor);
     }
 
     private static CommandResult ReadJournalAnswer(ByteString answer) =>
@@ -197,8 +198,13 @@ internal sealed class ClientGateway : IStoreGateway
         var needsLeader = consistency != Consistency.Serializable;
         var message = UnsafeByteOperations.UnsafeWrap(needsLeader ? request : (byte[])[.. request.Span, .. s_serializable]);
         var rules = CallRules.Read(_timeout, Supervision.Copies) with { NeedsLeader = needsLeader, HasEncodedHeader = true };
+        var floor = _session.Rollbacks.GetFloor();
         var reading = _session.Runner.CallAsync(new RawCall(CommandKind.Range, s_range, message), rules, cancellationToken);
-        return ReadAsync(reading, _readAnswer, query, isWrite: false);
+
+        // A serializable read may return any older revision, and must not wait for a quorum.
+        return needsLeader
+            ? ReadAsync(reading, _readAnswer, query, isWrite: false, floor, (rules.Deadline, cancellationToken))
+            : ReadAsync(reading, _readAnswer, query, isWrite: false, floor with { Revision = 0 });
     }
 
     private Task<CommandResult> KeepAliveAsync(
@@ -225,15 +231,26 @@ internal sealed class ClientGateway : IStoreGateway
         CancellationToken cancellationToken)
     {
         var rules = CallRules.Read(_timeout, Supervision.Copies) with { HasEncodedHeader = true };
+        var floor = _session.Rollbacks.GetFloor();
         var call = _session.Runner.CallAsync(start, rules, cancellationToken);
-        return ReadAsync(call, read, query, isWrite: false);
+        return ReadAsync(call, read, query, isWrite: false, floor);
     }
 
-    private async Task<CommandResult> ReadAsync<T>(Task<T> call, Func<T, CommandResult> read, ReadOnlyMemory<byte> command, bool isWrite)
+    /// <summary>
+    /// Only a linearizable read sets <paramref name="checkLimits"/>. It waits for the check for a rollback, so that its caller never
+    /// mistakes data of the new history for a continuation of the lost one.
+    /// </summary>
+    private async Task<CommandResult> ReadAsync<T>(
+        Task<T> call, Func<T, CommandResult> read, ReadOnlyMemory<byte> command, bool isWrite, RevisionFloor floor,
+        (Deadline Deadline, CancellationToken Token)? checkLimits = null)
     {
         try
         {
-            return read(await call.AnyContext());
+            var result = read(await call.AnyContext());
+            if (checkLimits is var (deadline, token) && RollbackDetector.MayFollowSkip(floor.Stay, result.Revision))
+                await _session.Rollbacks.CheckAsync(floor.Stay, result.Revision, deadline, token).AnyContext();
+            _session.Rollbacks.OnResult(floor, command, result);
+            return result;
         }
         catch (ObjectDisposedException e)
         {

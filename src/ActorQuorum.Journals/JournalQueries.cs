@@ -47,6 +47,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <summary>A sequence number that the id of <see cref="ByPersistenceIdAsync"/> has reached, perhaps in another cluster.</summary>
     public long KnownHighest { get; set; }
 
+    /// <summary>Changes when the client detects a rollback. Unlike a restored snapshot, a rollback begins no new era of offsets.</summary>
+    private long? RolledBackAt => store.Gateway.Stay?.RolledBackAt;
+
     /// <summary>Returns the keys of the eras, the last write and the share.</summary>
     public static KeyInterval GetEnd(PersistenceKeys keys) => new(keys.Eras.Memory, keys.Map.Memory);
 
@@ -56,9 +59,14 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         var (id, events) = (KeyName.Of(persistenceId), new EventReader(_reader, keys));
         var seen = 0L;
         long? createdAt = null;
+        long? knownRollback = null;
+        KeyValue? knownHead = null;
         while (from <= to)
         {
             var (head, revision) = await _reader.GetAsync(keys.Head(id), cancellationToken).AnyContext();
+            if (knownRollback != RolledBackAt && knownHead?.Equals(head) == false) throw Restored(persistenceId, from - 1);
+            knownRollback = RolledBackAt;
+            knownHead = head;
             var record = IdRecord.Decode(head);
             if (record.IsErasing) throw Erased(persistenceId, from - 1);
             var highest = record.Head;
@@ -76,6 +84,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
                 yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
             if (!isLive || highest >= to) yield break;
             from = Math.Max(from, highest + 1);
+            if (knownRollback != RolledBackAt) continue;
             await _reader.WaitForChangeAsync(new(keys.Head(id).Memory, default), revision, cancellationToken).AnyContext();
         }
     }
@@ -87,10 +96,18 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         var (index, checkedEra) = (GetIndex(tag), 0L);
         IndexCursor? cursor = null;
         var passed = offset;
+        var start = offset;
+        long? knownRollback = null;
         while (true)
         {
             var (issued, revision) = await ReadOffsetsAsync(cancellationToken).AnyContext();
             Require(issued, offset);
+            if (knownRollback != RolledBackAt)
+            {
+                knownRollback = RolledBackAt;
+                cursor = null;
+                if (offset != start) await RequireSurvivedAsync(index, offset, revision, cancellationToken).AnyContext();
+            }
 
             // Another cluster can have other events at the revisions that the cursor has passed.
             var era = issued.Eras.LastOrDefault().First;
@@ -115,6 +132,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             }
 
             if (await FinishAsync([], issued.Last).AnyContext() is { Count: > 0 } deleted) yield return deleted;
+            if (knownRollback != RolledBackAt) continue;
             if (ReportsCatchingUp) yield return [];
             if (!isLive) yield break;
             await _reader.WaitForChangeAsync(PersistenceKeys.WithPrefix(index), revision, cancellationToken).AnyContext();
@@ -122,6 +140,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
 
         async ValueTask<List<FoundEvent>> FinishAsync(List<FoundEvent> events, long last)
         {
+            // These events may belong to either history, so they are read again once the query's position has been checked.
+            if (knownRollback != RolledBackAt) return [];
             if (ReadKept is { } read && last > passed && await read(passed, last, cancellationToken).AnyContext() is { Count: > 0 } kept)
                 events = [.. kept.UnionBy(events, found => found.Offset).OrderBy(found => found.Offset)];
             events.RemoveAll(found => found.Offset <= offset || !HasTag(found, tag));
@@ -257,6 +277,26 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         {
             PrecedesAllEvents = issued.Eras.All(era => era.Last == 0 || era.First > offset),
         };
+    }
+
+    /// <summary>
+    /// Checks that an event which this query has returned is still stored. Offsets follow the leader's clock, so the events since a
+    /// rollback have higher offsets than the lost ones.
+    /// </summary>
+    private async Task RequireSurvivedAsync(ByteString index, long offset, long revision, CancellationToken cancellationToken)
+    {
+        var cursor = new IndexCursor(_reader, index, Epoch.GetNumber(offset));
+        while (await cursor.ReadAsync(revision, cancellationToken).AnyContext() is { Count: > 0 } entries)
+        {
+            if (entries[^1].LastOffset < offset) continue;
+            var events = await ReadAsync(entries.First(entry => entry.LastOffset >= offset), cancellationToken).AnyContext();
+            if (events.Any(found => found.Offset == offset)) return;
+            break;
+        }
+
+        throw new UnknownOffsetException(
+            $"The journal '{keys.Prefix}' was rolled back, and no longer has the event at offset {offset}. "
+            + "Rebuild the read model from the start, or continue from that offset to get the events since the rollback.", offset, offset);
     }
 
     private bool IsWanted(IndexEntry entry) => Slices.Contains(entry.Id) && Wants?.Invoke(entry) != false;

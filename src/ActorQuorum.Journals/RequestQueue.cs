@@ -117,6 +117,8 @@ internal sealed class RequestQueue
     {
         public ulong ClusterId => inner.ClusterId;
 
+        public ClusterStay? Stay => inner.Stay;
+
         public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
             queue.SendAsync(isUrgent, command.Length, () => inner.ProposeAsync(command, cancellationToken), cancellationToken);
 

@@ -7,7 +7,20 @@ internal sealed record ClusterStay(Task Settled, CancellationToken Ended)
 {
     public const string EndReason = "the cluster was restored or replaced";
 
+    private long _seenRevision;
+
     public bool HasEnded => Ended.IsCancellationRequested;
+
+    /// <summary>The timestamp at which the client detected a rollback, if this stay began for that reason.</summary>
+    public long? RolledBackAt { get; init; }
+
+    /// <summary>The highest revision that the client has received during this stay, like ZooKeeper's <c>lastZxidSeen</c>.</summary>
+    public long SeenRevision => Volatile.Read(ref _seenRevision);
+
+    public void RecordRevision(long revision)
+    {
+        for (var seen = SeenRevision; seen < revision; seen = SeenRevision) Interlocked.CompareExchange(ref _seenRevision, revision, seen);
+    }
 
     /// <summary>Readers handle a compaction by reading their keys again. After other errors, they resume at their revision.</summary>
     public static CompactedException CreateError(long revision) =>

@@ -36,7 +36,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
     private (ulong ClusterId, long Revision) _expected;
 
     /// <summary>Checks the header of each page, because a cluster can be replaced while the mirror repeats a read.</summary>
-    public Action<ResponseHeader>? CheckPage { get; set; }
+    public Func<ResponseHeader, Task>? CheckPageAsync { get; set; }
 
     public static RequestOp Put(KeyValue pair) => new() { RequestPut = new() { Key = pair.Key, Value = pair.Value } };
 
@@ -46,6 +46,14 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         PairTable.Text(change.RequestPut?.Key ?? change.RequestDeleteRange.Key, ShownKeyLength);
 
     public async Task<ResponseHeader> ReadHeaderAsync() => (await RangeAsync(new() { Key = s_zero, CountOnly = true })).Header;
+
+    /// <summary>Whether the cluster was restored from files that lack a revision. etcd ignores the question.</summary>
+    public async Task<bool> HasLostAsync(long revision)
+    {
+        var request = new MemberListRequest { Linearizable = true, SeenRevision = revision };
+        return (await CallAsync((node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.MemberList, null, options, request)))
+            .IsRevisionLost;
+    }
 
     public static RangeRequest CountAt(long revision) => new() { Key = s_zero, RangeEnd = s_zero, CountOnly = true, Revision = revision };
 
@@ -73,7 +81,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         var request = new RangeRequest { Key = s_zero, RangeEnd = s_zero, Revision = revision, Limit = 8, KeysOnly = keysOnly };
         await foreach (var page in s_pager.ReadAsync(request, TryReadPageAsync))
         {
-            CheckPage?.Invoke(page.Header);
+            if (CheckPageAsync is not null) await CheckPageAsync(page.Header);
             yield return page.Kvs;
         }
     }

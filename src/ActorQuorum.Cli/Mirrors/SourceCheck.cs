@@ -1,5 +1,6 @@
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Mirrors;
@@ -22,7 +23,7 @@ internal sealed class SourceCheck
         _source = source;
         _state = state;
         _highestRevision = state.Revision;
-        source.CheckPage = Check;
+        source.CheckPageAsync = CheckAsync;
     }
 
     /// <summary>Returns the source's revision.</summary>
@@ -31,7 +32,7 @@ internal sealed class SourceCheck
         if (_state.IsSourceReplaced)
             throw Stop($"was restored or replaced. If only --from was wrong, delete the last word in {_state.Path}");
         var header = await _source.ReadHeaderAsync();
-        Check(header);
+        await CheckAsync(header);
         if (_state.Witness is { } witness && await ContradictsAsync(witness)) throw OtherHistoryAt(witness.Revision);
         if (_state.Census is { } census && (await _source.TryRangeAsync(MirrorSide.CountAt(census.Revision)))?.Count is { } keys
             && keys != census.Keys)
@@ -64,11 +65,14 @@ internal sealed class SourceCheck
             && now.ModRevision <= witness.Revision && Witness.Of(now) != witness;
     }
 
-    private void Check(ResponseHeader header)
+    private async Task CheckAsync(ResponseHeader header)
     {
         if (header.ClusterId != _state.Source) throw Stop("is now a different cluster, so it was restored or replaced");
         if (header.Revision < _highestRevision)
             throw StopForGood($"has gone back from revision {_highestRevision} to {header.Revision}, so it has lost data");
+        var seenRevision = Math.Max(_highestRevision, _state.Revision);
+        var mayHaveSkipped = seenRevision > 0 && header.Revision - seenRevision >= RollbackDetector.MinSkippedRevisions;
+        if (mayHaveSkipped && await _source.HasLostAsync(seenRevision)) throw OtherHistoryAt(seenRevision);
         _highestRevision = header.Revision;
     }
 

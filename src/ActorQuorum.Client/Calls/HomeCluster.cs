@@ -132,6 +132,20 @@ internal sealed class HomeCluster
         }
     }
 
+    /// <summary>Ends <paramref name="stay"/> because the cluster has lost history that the client has seen.</summary>
+    public void OnRolledBack(ClusterStay stay)
+    {
+        lock (_gate)
+        {
+            if (stay.HasEnded) return;
+
+            // Whoever notices the end must already find the rollback in the next stay.
+            var ended = Interlocked.Exchange(ref _ended, new());
+            _stay = new(Task.Delay(s_settling, Scheduler.Time), _ended.Token) { RolledBackAt = Scheduler.Time.GetTimestamp() };
+            _ = ended.SignalAsync();
+        }
+    }
+
     private static SeenCluster? ChooseFirst(List<SeenCluster> seen, int addresses) =>
         seen.Count > 0 && (seen[0].HasMostOf(addresses) || seen.Skip(1).All(seen[0].Outweighs)) ? seen[0] : null;
 

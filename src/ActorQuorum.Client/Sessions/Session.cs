@@ -33,6 +33,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
     {
         Home = home ?? new();
         Runner = new(this);
+        Rollbacks = new(this);
         _survey = new(this, Home);
         _leaders = prefersLeader ? new(this) : null;
         _endpoints = new(endpoints, source, _survey, Home);
@@ -43,6 +44,8 @@ internal sealed class Session : IEndpointOrder, IDisposable
     public CallRunner Runner { get; }
 
     public HomeCluster Home { get; }
+
+    public RollbackDetector Rollbacks { get; }
 
     /// <summary>The endpoint that has got the last request, or the first one.</summary>
     public Endpoint Current

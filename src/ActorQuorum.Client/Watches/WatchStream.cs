@@ -163,7 +163,8 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private async Task ServeAsync(StreamAttempt attempt)
     {
         await session.AdmitAsync(attempt.Endpoint, new(Repetition.Stream, default), CancellationToken.None).AnyContext();
-        var stay = session.Home.Stay;
+        var floor = session.Rollbacks.GetFloor();
+        var stay = floor.Stay;
         var channel = attempt.UseWatchLink();
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stay.Ended);
         using var call = channel.Calls.AsyncDuplexStreamingCall(
@@ -177,6 +178,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
                 if (stay.HasEnded) return;
                 if (session.Home.IsStranger(call.ResponseStream.Current.Header?.ClusterId)) throw Endpoint.OtherCluster();
                 session.OnClusterAnswered(attempt.Endpoint, hasQuorum: false);
+                session.Rollbacks.OnResponse(floor, call.ResponseStream.Current.Header?.Revision ?? 0);
                 attempt.OnProgress();
                 lock (buffers.Gate)
                     if (!TryHandle(attempt.Endpoint, call.ResponseStream.Current))

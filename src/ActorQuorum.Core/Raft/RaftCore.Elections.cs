@@ -38,7 +38,8 @@ internal sealed partial class RaftCore
     private void Campaign(RoleCause cause, bool isTransfer)
     {
         var supporters = Supporters();
-        ChangeState(_state with { Term = Term + 1, Vote = Self });
+        var fence = isTransfer ? null : FindRollbackFence();
+        ChangeState(_state with { Term = fence?.GetNextTerm(Term) ?? Term + 1, Vote = Self });
         ChangeRole(Role.Candidate, cause, _lastLeader, supporters);
         _votes.Clear();
         ResetElectionDeadline();

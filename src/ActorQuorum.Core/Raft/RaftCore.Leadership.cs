@@ -27,8 +27,11 @@ internal sealed partial class RaftCore
         _quorumDeadline = _now + _options.ElectionTimeout;
 
         // Raft §8: append a no-op in the new term to commit earlier entries. The first leader appends the configuration instead.
+        // A skip of revisions also replaces the no-op, so that no linearizable read is served before the skip.
+        var fence = FindRollbackFence();
         if (_memberships.LatestIndex == 0) AppendConfiguration(_memberships.Latest);
-        else AppendOwn(EntryKind.Noop, ReadOnlyMemory<byte>.Empty);
+        else if (fence is null) AppendOwn(EntryKind.Noop, ReadOnlyMemory<byte>.Empty);
+        if (fence is not null) AppendOwn(EntryKind.Command, fence.CreateSkipCommand());
     }
 
     private void LeaveLeadership()

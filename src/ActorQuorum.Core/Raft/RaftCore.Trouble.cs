@@ -64,10 +64,23 @@ internal sealed partial class RaftCore
         return !members.IsQuorum(id => HasGranted(id) && !RunsOnCopy(id))
             && !(_options.IsMoving && members.IsQuorum(id => HasGranted(id) && RunsOnCopy(id)))
             && !OtherVoters().All(HasGranted);
-
-        bool HasGranted(MemberId id) => _votes.GetValueOrDefault(id);
-        bool RunsOnCopy(MemberId id) => id == Self ? IsCopy : _copies.Contains(id);
     }
+
+    /// <summary>
+    /// Returns the fence if this candidate may lack committed entries. Raft §5.4.3 rules that out only if every quorum includes a supporter
+    /// that remembers what it has acknowledged, and neither a copy nor a freshly restored member does.
+    /// </summary>
+    private IRollbackFence? FindRollbackFence()
+    {
+        // The first entry after the backup is the configuration, and the second one is the skip.
+        var isFreshlyRestored = _options.IsSeededFromBackup && _log.LastIndex <= _seedIndex + 1;
+        var mayLackEntries = isFreshlyRestored || _memberships.Latest.IsQuorum(id => !HasGranted(id) || RunsOnCopy(id));
+        return mayLackEntries ? _options.RollbackFence : null;
+    }
+
+    private bool HasGranted(MemberId id) => _votes.GetValueOrDefault(id);
+
+    private bool RunsOnCopy(MemberId id) => id == Self ? IsCopy : _copies.Contains(id);
 
     /// <summary>A committed entry of this term follows those of all earlier terms. <see cref="CheckDirectory"/> covers this term.</summary>
     private void ConfirmCopy()

@@ -27,6 +27,12 @@ internal sealed record RaftOptions
     /// <summary>Whether the operator is moving the whole cluster, and so vouches for the copies.</summary>
     public bool IsMoving { get; init; }
 
+    /// <summary>Whether the members bootstrap their cluster from a backup, whose original cluster may have continued.</summary>
+    public bool IsSeededFromBackup { get; init; }
+
+    /// <summary>Null if the cluster never skips terms and revisions.</summary>
+    public IRollbackFence? RollbackFence { get; init; }
+
     /// <summary>This member's name and addresses, which it sends to the leader.</summary>
     public MemberContact Contact { get; init; } = MemberContact.Unknown;
 

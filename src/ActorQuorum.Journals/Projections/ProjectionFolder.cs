@@ -17,6 +17,12 @@ internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string P
 /// <param name="Order">The last <see cref="Registration.Order"/> that was carried out.</param>
 internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
 {
+    /// <summary>
+    /// Replaces <see cref="RaftId"/> after a rollback, which keeps the cluster's id. Replicas of every release then stop as they do
+    /// after a restore.
+    /// </summary>
+    public const long RolledBack = -1;
+
     /// <summary>The id before the last restore, or zero. The registrations learn the new one later.</summary>
     public long FormerRaftId { get; init; }
 

@@ -20,6 +20,8 @@ internal sealed class PartGateway(string name, bool isMapped, Func<IStoreGateway
     /// <summary>It goes before the fields of a request. In protobuf the last value wins, so a request can name a token instead.</summary>
     private static readonly byte[] s_mark = new RangeRequest { Revision = ShareGuard.MappedRevision }.ToByteArray();
 
+    private IStoreGateway? _inner;
+
     public OutageGate? Outage { get; init; }
 
     /// <summary>Called when the cluster does not answer.</summary>
@@ -29,7 +31,9 @@ internal sealed class PartGateway(string name, bool isMapped, Func<IStoreGateway
 
     public ulong ClusterId => Inner.ClusterId;
 
-    private IStoreGateway Inner => field ??= connect();
+    public ClusterStay? Stay => _inner?.Stay;
+
+    private IStoreGateway Inner => _inner ??= connect();
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         SendAsync(command, consistency: null, cancellationToken);

@@ -36,6 +36,8 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
         if (ClientCall.Of(context).IsJson) return response;
         response.FeatureLevel = (uint)status.FeatureLevel;
         response.Founding = IServedNode.Of(node)?.View?.Core.Founding ?? 0;
+        response.IsRevisionLost = request.Linearizable && IServedNode.Of(node)?.View?.State.View is { } store
+            && (request.SeenRevision > store.Revision || store.Gaps.Contains(request.SeenRevision));
         return response;
     }
 

@@ -85,7 +85,7 @@ public sealed partial class SimulatedCluster
 
         // Everything that any node has applied is committed, so every later linearizable response must reflect it. A solo node
         // has its own revisions.
-        var latest = node.OriginalNode is null ? LatestRevision : node.IsRunning ? node.Revision : 0;
+        var latest = node.OriginalNode is null && !_invariants.AllowsForks ? LatestRevision : node.IsRunning ? node.Revision : 0;
         Request? sent = null;
         var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? latest : 0)
         {

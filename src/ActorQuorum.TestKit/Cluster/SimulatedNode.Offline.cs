@@ -21,6 +21,9 @@ public sealed partial class SimulatedNode
     /// <summary>Whether the data directory came from a copy.</summary>
     internal bool IsOnOldCopy { get; private set; }
 
+    /// <summary>Whether the node can tell that its directory is a copy, as after a file backup but not after a disk snapshot.</summary>
+    internal bool HasCopiedFiles { get; set; }
+
     /// <summary>Whether the node lacks entries that it has stored in an earlier state of its data directory.</summary>
     internal bool HasForgottenEntries => DurableIndex < _forgottenIndex;
 

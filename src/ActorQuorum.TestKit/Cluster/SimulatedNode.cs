@@ -266,6 +266,7 @@ public sealed partial class SimulatedNode
         {
             Seed = _simulation.Random.Next(),
             Log = log,
+            IsCopy = HasCopiedFiles,
             Disk = new(Disk, _options.DataDirectory, _options.Log.ReserveBytes, process.Clock) { Period = TimeSpan.Zero },
             Repair = () => RepairRequested?.Invoke(this),
             ReplaceDirectory = ReplaceDirectory,
@@ -276,6 +277,7 @@ public sealed partial class SimulatedNode
         Actors.Core.Watcher = new CoreWatcher(this, _invariants, _network.Subscriptions);
         process.Stepped = () =>
         {
+            HasCopiedFiles = HasCopiedFiles && Actors?.Core.IsCopy != false;
             StorageKeepsItsDescriptors.Check(this);
             _invariants.Stepped(this);
         };

@@ -108,6 +108,9 @@ internal sealed class Replica(
     /// <summary>Null unless the node has a real data directory.</summary>
     public OriginStamp? Origin { get; init; }
 
+    /// <summary>Whether the data directory is a copy. Only the simulator sets it, because its files have no creation time.</summary>
+    public bool IsCopy { get => field || Origin is { IsCopy: true }; init; }
+
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
     /// <summary>Returns the total time for which the garbage collector has paused the process. Zero in the simulator.</summary>
@@ -139,14 +142,18 @@ internal sealed class Replica(
     /// <summary>Returns the highest feature level that a member supports, or null if the member is not connected.</summary>
     public int? GetSupportedLevel(MemberId member) => member == Self ? store.Commands.SupportedLevel : peers.GetSupportedLevel(member);
 
-    public RaftOptions ToRaftOptions() => new()
+    public RaftOptions ToRaftOptions(TimeProvider time) => new()
     {
         Self = Self,
         Incarnation = storage.Incarnation,
         Members = identity.IsJoining ? [] : [.. identity.Members.Select(member => member.Id).Order()],
         IsJoining = identity.IsJoining || storage.IsReset,
-        IsCopy = Origin is { IsCopy: true },
+        IsCopy = IsCopy,
         IsMoving = options.PeerDialAddresses.Count > 0,
+
+        // Data from etcd has a low term, and keeps its revision.
+        IsSeededFromBackup = storage.Durable.Snapshot.IsSeed && storage.Durable.Snapshot.Term >= RollbackFence.MinRestoredTerm,
+        RollbackFence = new RollbackFence(time, ElectionLogger),
         Contact = ToContact(identity.Self),
         Contacts = identity.IsJoining ? [] : [.. identity.Members.Select(member => new Newcomer(member.Id, ToContact(member)))],
         Heartbeat = options.Election.Heartbeat,

@@ -32,7 +32,7 @@ internal sealed class ClusterCommands(StoreState state, Compactions compactions,
         return refusal is null ? state.Answer(answer) : state.Refuse(refusal);
     }
 
-    /// <summary>A new cluster skips revisions when it takes over the data of another one.</summary>
+    /// <summary>A cluster skips revisions when it continues from a backup, or from copies of its data directories.</summary>
     public CommandResult SkipRevisions(ReadOnlyMemory<byte> request)
     {
         if (SkipCommand.Read(request.Span, out var skip) is { } refusal) return state.Refuse(refusal);

@@ -6,6 +6,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Durability;
 using ActorQuorum.Tests.Node;
@@ -107,6 +108,33 @@ public sealed class RestoredClusterTests
         });
 
         seeds.ToHashSet().ShouldHaveSingleItem();
+    }
+
+    [Theory]
+    [Trait("Length", "medium")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_first_leader_takes_its_revision_and_term_from_the_clock(bool wasRecoveredBefore)
+    {
+        var before = new FreshNumbers(DateTimeOffset.UtcNow);
+        var store = EtcdDatabase.CreateSample().Read().Store;
+        store.RaiseLevel(40, 2);
+        if (wasRecoveredBefore) store.Apply(41, SkipCommand.Encode(before.Revision));
+        var disk = new SimulatedDisk(1);
+        SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41, term: wasRecoveredBefore ? before.Term.Target : 3), store);
+        await using var cluster = new DiskCluster(3);
+        foreach (var name in s_names)
+        {
+            new SnapshotRestore(new LocalFileSystem(), cluster.Options(name), () => 1).RestoreFounder(disk.OpenRead("backup/a.snap"), "a");
+            await cluster.StartAsync(name);
+        }
+
+        var leader = await cluster.LeaderAsync();
+        var revision = await leader.Store.PutAsync("after", "the restore").InTime();
+
+        var later = new FreshNumbers(DateTimeOffset.UtcNow.AddMinutes(1));
+        revision.ShouldBeInRange(before.Revision.Target + 3, later.Revision.Target);
+        leader.Status.Term.ShouldBeInRange(before.Term.Target + 1, later.Term.Target);
     }
 
     [Fact]

@@ -83,11 +83,23 @@ internal sealed class InvariantSet
     /// </summary>
     public Action? JointConfigurationReceived { get; set; }
 
+    /// <summary>Whether a test has rolled disks back, so that the members need not share one history.</summary>
+    public bool AllowsForks { get; private set; }
+
+    /// <summary>Turns off the invariants, which assume that disks keep what they have flushed. The test must check the outcome.</summary>
+    public void AllowForks()
+    {
+        AllowsForks = true;
+        _all.Clear();
+        _perStep.Clear();
+    }
+
     public void Add(ClusterInvariant invariant) => _all.Add(invariant);
 
     public void Stepped(SimulatedNode node)
     {
         Recorder?.Stepped(node);
+        if (AllowsForks) return;
         Failures.Check(node);
         if (node.Failure is ReleaseTooOldException) Features.FoundTooOld(node, node.Release);
         if (!node.IsRunning) return;

@@ -21,6 +21,9 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
     /// <summary>The skips without a clock. Members that are restored on different machines must choose the same numbers.</summary>
     public static FreshNumbers WithoutClock => new(DateTimeOffset.UnixEpoch);
 
+    /// <summary>The lowest numbers that a clock can give.</summary>
+    public static FreshNumbers Earliest => new(s_earliest);
+
     public NumberSkip Revision => CountIn(TimeSpan.TicksPerMicrosecond);
 
     public NumberSkip Term => CountIn(TimeSpan.TicksPerMillisecond);

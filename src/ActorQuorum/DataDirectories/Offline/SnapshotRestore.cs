@@ -53,8 +53,8 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     }
 
     /// <summary>
-    /// Makes the node a founder of a new cluster of all configured members, and closes the snapshot. The revision and the term rise by
-    /// fixed amounts.
+    /// Makes the node a founder of a new cluster of all configured members, and closes the snapshot. All members must compute the same
+    /// state, so the revision and the term rise by fixed amounts here, and the first leader then advances them to its clock.
     /// </summary>
     public (SnapshotHeader Head, IdentityFile Identity) RestoreFounder(IFile snapshot, string path)
     {
@@ -63,7 +63,11 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         var (head, machine, hash) = (backup.Header, backup.Store, backup.Hash);
         machine.RaiseLevel(head.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
         var numbers = FreshNumbers.WithoutClock;
-        return (head, WriteSeed(directory, machine, head.Index, numbers.Term.ApplyTo(head.Term), numbers.Revision, hash, head.Created));
+
+        // A number that already follows the clock must not get ahead of it, or the next restore could choose a lower one.
+        var term = head.Term < FreshNumbers.Earliest.Term.Target ? numbers.Term.ApplyTo(head.Term) : head.Term;
+        NumberSkip? skip = machine.Revision < FreshNumbers.Earliest.Revision.Target ? numbers.Revision : null;
+        return (head, WriteSeed(directory, machine, head.Index, term, skip, hash, head.Created));
     }
 
     /// <summary>Makes the node a founder of a new cluster of all configured members. As in etcd, the revision stays.</summary>

@@ -24,7 +24,7 @@ internal sealed class RaftActors
     {
         (Context, Replica) = (context, node);
         foreach (var peer in node.View.Members.Where(member => member.Id != node.Self)) node.Tally.AddPeer(peer.Id, peer.Name);
-        Core = new(node.ToRaftOptions(), node.Storage.Durable, context.Now);
+        Core = new(node.ToRaftOptions(context.Time), node.Storage.Durable, context.Now);
         node.View.Core = CoreStatus.From(Core);
         Pending = new(node);
         Handlers = node.Store.Processors.IsEmpty ? null : new(context, node);

@@ -3,7 +3,7 @@ using ActorQuorum.Durability.Snapshots;
 
 namespace ActorQuorum.StateMachine.History;
 
-/// <summary>Revisions that a new cluster skipped. The cluster that it came from may have used them for writes that are lost.</summary>
+/// <summary>Revisions that were skipped after a restore, because they may have been used for writes that the backup lacks.</summary>
 /// <param name="Before">The last revision before the gap.</param>
 /// <param name="After">The first revision after the gap. It has no changes.</param>
 internal readonly record struct RevisionGap(long Before, long After)
@@ -58,6 +58,12 @@ internal sealed class RevisionGaps
         All.IsEmpty || All[0].After > compacted ? this : new(All.RemoveAll(gap => gap.After <= compacted));
 
     public bool Contains(long revision) => RoundUp(revision) != revision;
+
+    /// <summary>
+    /// Whether a watch from this revision resumes after a skipped one. A watch from the first revision of a gap does not, because its
+    /// client has seen only surviving changes.
+    /// </summary>
+    public bool InvalidatesWatchFrom(long revision) => Contains(revision) && Contains(revision - 1);
 
     /// <summary>Returns the first revision after the gap that contains <paramref name="revision"/>, or else the revision itself.</summary>
     public long RoundUp(long revision)

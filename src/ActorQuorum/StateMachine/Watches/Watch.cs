@@ -12,7 +12,7 @@ internal enum WatchState
     /// <summary>There may be more to read.</summary>
     Behind,
 
-    /// <summary>Unread changes have been compacted, or the watch begins at a skipped revision. The watch cannot continue.</summary>
+    /// <summary>Unread changes have been compacted, or the watch resumes after a skipped revision. The watch cannot continue.</summary>
     Compacted,
 
     /// <summary>The node has stopped, or the watch was closed.</summary>
@@ -81,7 +81,7 @@ internal sealed class Watch : IDisposable
         using var reader = new ChangeReader(source, start, Options, _hub.Published);
 
         // The client may know changes that are lost. Check after creating the reader, which must not get past an unnoticed gap.
-        if (history.Gaps.Contains(_from)) return WatchState.Compacted;
+        if (history.Gaps.InvalidatesWatchFrom(_from)) return WatchState.Compacted;
         var (revision, latest, versions, sizeBytes, loadedBytes) = (start - 1, reader.Latest, 0, 0L, 0L);
         while (source.Kept.For(Options.Keys) <= start && reader.MoveNext())
         {
@@ -147,7 +147,7 @@ internal sealed class Watch : IDisposable
     /// <summary>Returns why the watch cannot continue, if that is known without reading.</summary>
     public WatchState? FindEnd() =>
         _hub.IsStopped || (Group is null && !IsCopy) ? WatchState.Closed
-        : (_wasCompacted && !IsCopy) || _hub.Source.History.Gaps.Contains(_from) ? WatchState.Compacted
+        : (_wasCompacted && !IsCopy) || _hub.Source.History.Gaps.InvalidatesWatchFrom(_from) ? WatchState.Compacted
         : null;
 
     /// <summary>Enumerates the changes of one revision without collecting them. It can wait for index files.</summary>

@@ -1,0 +1,44 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.StateMachine.Operations;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Replicas;
+
+/// <summary>
+/// Takes the new term and revision from the wall clock, as <see cref="FreshNumbers"/> does for a restore, so that they rise even if the
+/// same files are restored twice.
+/// </summary>
+/// <remarks>
+/// Clients and members of every release read a term of at least <see cref="MinRestoredTerm"/> as "created by a restore or a recovery".
+/// A cluster that was only copied must stay below that term, so its clock counts seconds since 2020 instead of milliseconds since 1970.
+/// </remarks>
+internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollbackFence
+{
+    /// <summary>The terms to skip if the clock is implausible, or is behind the current term by more than this many.</summary>
+    private const long TermsWithoutClock = 10_000;
+
+    private const long MaxSeconds = 900_000_000;
+
+    private static readonly DateTimeOffset s_epoch = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    public static long MinRestoredTerm => FreshNumbers.WithoutClock.Term.Fallback;
+
+    public long GetNextTerm(long currentTerm)
+    {
+        var now = time.GetUtcNow();
+        var clockTerm = currentTerm >= MinRestoredTerm
+            ? new FreshNumbers(now).Term.Target
+            : Math.Min((long)(now - s_epoch).TotalSeconds, MaxSeconds);
+
+        // After a split vote, the term can be slightly ahead of the clock, and has already been skipped.
+        return currentTerm - clockTerm < TermsWithoutClock ? Math.Max(clockTerm, currentTerm + 1) : currentTerm + TermsWithoutClock;
+    }
+
+    public ReadOnlyMemory<byte> CreateSkipCommand()
+    {
+        logger.LogInformation(
+            "The cluster skips revisions so that fencing tokens keep rising, because its data directories were copied or restored");
+        return SkipCommand.Encode(new FreshNumbers(time.GetUtcNow()).Revision);
+    }
+}
