@@ -55,6 +55,7 @@ internal sealed partial class RaftCore
 
     private void OnRequestVote(RequestVote request)
     {
+        ConfirmMove(request);
         if (HasActiveLeader && !request.IsTransfer)
         {
             Answer(request, isGranted: false);

@@ -82,6 +82,15 @@ internal sealed partial class RaftCore
 
     private bool RunsOnCopy(MemberId id) => id == Self ? IsCopy : _copies.Contains(id);
 
+    /// <summary>
+    /// A copy is complete if a running peer has seen no process between the one that closed its files and this one, as when an operator
+    /// stops a member, moves its files to a new disk and starts it again.
+    /// </summary>
+    private void ConfirmMove(RequestVote request)
+    {
+        if (request.RestartId == _options.RestartId) IsCopy = false;
+    }
+
     /// <summary>A committed entry of this term follows those of all earlier terms. <see cref="CheckDirectory"/> covers this term.</summary>
     private void ConfirmCopy()
     {

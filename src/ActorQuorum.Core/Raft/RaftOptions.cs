@@ -24,6 +24,11 @@ internal sealed record RaftOptions
     /// <summary>Whether the data directory is a copy, which may lack entries that this member has acknowledged.</summary>
     public bool IsCopy { get; init; }
 
+    /// <summary>
+    /// The XOR of two random process ids: of the process that closed these files, and of this one. Null unless they were closed cleanly.
+    /// </summary>
+    public ulong? RestartId { get; init; }
+
     /// <summary>Whether the operator is moving the whole cluster, and so vouches for the copies.</summary>
     public bool IsMoving { get; init; }
 

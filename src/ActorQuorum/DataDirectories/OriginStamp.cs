@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
@@ -24,6 +25,8 @@ internal sealed class OriginStamp
         Path = System.IO.Path.Combine(root, "origin");
         _prefix = $"{incarnation:x16} ";
         IsCopy = HasOtherBirth();
+        if (ReadLines() is [_, var closer] && ulong.TryParse(closer, CultureInfo.InvariantCulture, out var process) && process != 0)
+            ClosedByProcess = process;
         if (!IsCopy) Renew();
     }
 
@@ -31,18 +34,22 @@ internal sealed class OriginStamp
 
     public bool IsCopy { get; private set; }
 
-    /// <summary>Renews the stamp of an original for the last time.</summary>
-    public void Close()
+    /// <summary>The id of the process that closed the directory cleanly before this start, or null.</summary>
+    public ulong? ClosedByProcess { get; }
+
+    /// <summary>Renews the stamp of an original for the last time, and records which process has closed it.</summary>
+    public void Close(ulong process)
     {
         lock (_gate)
         {
-            if (!IsCopy) Renew();
+            // Without a final line break, earlier releases ignore the file instead of taking the directory for a copy.
+            if (!IsCopy) Renew(process.ToString(CultureInfo.InvariantCulture));
             _isClosed = true;
         }
     }
 
     /// <summary>Marks the directory as the original. That needs no flush, because a missing or partial file means the same.</summary>
-    public void Renew()
+    public void Renew(string lastLine = "")
     {
         using var held = _gate.EnterScope();
         if (_isClosed) return;
@@ -50,7 +57,8 @@ internal sealed class OriginStamp
         try
         {
             _files.Delete(Path);
-            using (var file = _files.Open(Path, create: true)) file.Append(Encoding.ASCII.GetBytes(GetExpectedText() ?? ""));
+            using (var file = _files.Open(Path, create: true))
+                file.Append(Encoding.ASCII.GetBytes(GetExpectedText() is { } text ? $"{text}\n{lastLine}" : ""));
 
             // Outside Linux, a file system can report the last write as the creation time. Each start would then look like a copy.
             if (!OperatingSystem.IsLinux() && HasOtherBirth()) _files.Delete(Path);
@@ -62,7 +70,9 @@ internal sealed class OriginStamp
     }
 
     private bool HasOtherBirth() =>
-        HintFile.Read(_files, Path) is [.., '\n'] text && text.StartsWith(_prefix, StringComparison.Ordinal) && text != GetExpectedText();
+        ReadLines() is [var text, _] && text.StartsWith(_prefix, StringComparison.Ordinal) && text != GetExpectedText();
 
-    private string? GetExpectedText() => FileIdentity.FindBirth(Path) is { } birth ? $"{_prefix}{birth:x16}\n" : null;
+    private string[]? ReadLines() => HintFile.Read(_files, Path)?.Split('\n');
+
+    private string? GetExpectedText() => FileIdentity.FindBirth(Path) is { } birth ? $"{_prefix}{birth:x16}" : null;
 }

@@ -16,6 +16,12 @@ internal interface IPeers
     /// <summary>Null without TLS.</summary>
     PortTls? Tls => null;
 
+    /// <summary>This node's <see cref="MessageHeader.Process"/>.</summary>
+    ulong Process => 0;
+
+    /// <summary>Returns the XOR of the last two process ids that this node has seen in a member's messages.</summary>
+    ulong GetRestartId(MemberId member) => 0;
+
     /// <summary>Sends a Raft message to the ElectionActor of its receiver.</summary>
     /// <returns>False if the message definitely was not sent.</returns>
     bool Send(RaftMessage message);

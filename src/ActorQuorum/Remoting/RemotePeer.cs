@@ -63,6 +63,9 @@ internal sealed class RemotePeer
         set => Volatile.Write(ref _process, value);
     }
 
+    /// <summary>The last two processes of the member that have sent a message. A lost connection does not clear them.</summary>
+    public (ulong Previous, ulong Latest) HeardProcesses { get; set; }
+
     /// <summary>The level in the member's last message. Zero if no message has arrived since the connection was last lost.</summary>
     public int SupportedLevel
     {

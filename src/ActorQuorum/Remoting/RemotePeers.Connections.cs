@@ -102,6 +102,7 @@ internal sealed partial class RemotePeers
         {
             if (peer.Process != 0 && peer.Process != process) ReportLost(peer);
             peer.Process = process;
+            if (peer.HeardProcesses.Latest != process) peer.HeardProcesses = (peer.HeardProcesses.Latest, process);
         }
     }
 

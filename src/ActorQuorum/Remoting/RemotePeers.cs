@@ -117,6 +117,13 @@ internal sealed partial class RemotePeers : IPeers
 
     public bool? TakesBackups(MemberId member) => _peers.GetValueOrDefault(member)?.TakesBackups;
 
+    public ulong Process => _options.Process;
+
+    public ulong GetRestartId(MemberId member)
+    {
+        lock (_gate) return _peers.TryGetValue(member, out var peer) ? peer.HeardProcesses.Previous ^ peer.HeardProcesses.Latest : 0;
+    }
+
     public int? GetSupportedLevel(MemberId member) =>
         _peers.GetValueOrDefault(member) is { IsConnected: true, SupportedLevel: > 0 and var level } ? level : null;
 

@@ -149,6 +149,7 @@ internal sealed class Replica(
         Members = identity.IsJoining ? [] : [.. identity.Members.Select(member => member.Id).Order()],
         IsJoining = identity.IsJoining || storage.IsReset,
         IsCopy = IsCopy,
+        RestartId = Origin?.ClosedByProcess ^ peers.Process,
         IsMoving = options.PeerDialAddresses.Count > 0,
 
         // Data from etcd has a low term, and keeps its revision.

@@ -19,7 +19,7 @@ public sealed class OriginStampTests : IDisposable
         var backup = File.ReadAllText(running.Path);
         Skip.If(backup.Length == 0, "The file system has no times of creation.");
         AwaitNextFileTime(running.Path);
-        running.Close();
+        running.Close(process: 1);
 
         if (isRestored) File.WriteAllText(running.Path, backup);
 
@@ -27,7 +27,7 @@ public sealed class OriginStampTests : IDisposable
         {
             var next = new OriginStamp(_folder.FullName, incarnation: 1);
             next.IsCopy.ShouldBe(isRestored);
-            next.Close();
+            next.Close(process: 2);
         }
     }
 

@@ -22,7 +22,11 @@ internal abstract record RaftMessage(int Group, MemberId From, MemberId To, long
 internal sealed record RequestVote(
     int Group, MemberId From, MemberId To, long Term, ulong Incarnation,
     long LastLogIndex, long LastLogTerm, bool IsPreVote, bool IsTransfer)
-    : RaftMessage(Group, From, To, Term, Incarnation);
+    : RaftMessage(Group, From, To, Term, Incarnation)
+{
+    /// <summary>The receiver's last restart as the sender saw it (<see cref="RaftOptions.RestartId"/>), or zero.</summary>
+    public ulong RestartId { get; init; }
+}
 
 /// <summary>Answers <see cref="RequestVote"/>. <paramref name="RequestTerm"/> echoes the term of the request.</summary>
 internal sealed record RequestVoteReply(

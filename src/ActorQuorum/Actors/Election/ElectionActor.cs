@@ -185,6 +185,10 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
             peer?.HeartbeatSent(heartbeat.Round, now);
             message = _marks.AddTo(heartbeat, now);
         }
+        else if (message is RequestVote request)
+        {
+            message = request with { RestartId = node.Peers.GetRestartId(request.To) };
+        }
 
         var wasSent = node.Peers.Send(message);
         peer?.RecordSend(wasSent);

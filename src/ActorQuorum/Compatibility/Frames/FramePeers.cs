@@ -8,6 +8,10 @@ namespace ActorQuorum.Compatibility.Frames;
 /// <summary>Forwards to the node's peers, and also reports changes of the members to the frame transport.</summary>
 internal sealed class FramePeers(IPeers peers, FrameNetwork network) : IPeers
 {
+    public ulong Process => peers.Process;
+
+    public ulong GetRestartId(MemberId member) => peers.GetRestartId(member);
+
     public bool IsReceivingSlowly => peers.IsReceivingSlowly;
 
     public bool Send(RaftMessage message) => peers.Send(message);

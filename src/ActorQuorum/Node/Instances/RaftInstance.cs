@@ -197,7 +197,7 @@ internal sealed partial class RaftInstance
         await _environment.DisposeAsync().ConfigureAwait(false);
         Actors.Handlers?.Dispose();
         if (!Completion.IsFaulted) Actors.Replica.Revisions.Save();
-        if (!Completion.IsFaulted) Actors.Replica.Origin?.Close();
+        if (!Completion.IsFaulted) Actors.Replica.Origin?.Close(Actors.Replica.Peers.Process);
         _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
         _storage.Log.Dispose();
         _storage.Dispose();

@@ -23,7 +23,7 @@ internal static partial class MessageEncoding
             RequestVote m => new Wire.RequestVote
             {
                 Group = group, Term = term, LastLogIndex = (ulong)m.LastLogIndex, LastLogTerm = (ulong)m.LastLogTerm,
-                IsPreVote = m.IsPreVote, IsTransfer = m.IsTransfer,
+                IsPreVote = m.IsPreVote, IsTransfer = m.IsTransfer, RestartId = m.RestartId,
             },
             RequestVoteReply m => new Wire.RequestVoteReply
             {
@@ -74,7 +74,7 @@ internal static partial class MessageEncoding
 
     private static RequestVote FromWire(Wire.RequestVote m, in MessageHeader header) => new(
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation,
-        Number(m.LastLogIndex), Number(m.LastLogTerm), m.IsPreVote, m.IsTransfer);
+        Number(m.LastLogIndex), Number(m.LastLogTerm), m.IsPreVote, m.IsTransfer) { RestartId = m.RestartId };
 
     private static RequestVoteReply FromWire(Wire.RequestVoteReply m, in MessageHeader header) => new(
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.RequestTerm), m.IsGranted, m.IsPreVote)

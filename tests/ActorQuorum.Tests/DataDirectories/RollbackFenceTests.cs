@@ -1,0 +1,22 @@
+using ActorQuorum.Replicas;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+
+namespace ActorQuorum.Tests.DataDirectories;
+
+public sealed class RollbackFenceTests
+{
+    [Theory]
+    [InlineData(2021, 7, 31_622_400)]
+    [InlineData(2021, 31_622_402, 31_622_403)]
+    [InlineData(2021, 1_000_000_007, 1_609_459_200_000)]
+    [InlineData(2001, 7, 10_007)]
+    [InlineData(2001, 1_000_000_007, 1_000_010_007)]
+    [InlineData(2099, 7, 900_000_000)]
+    public void The_term_follows_the_clock_without_making_a_copy_look_recovered(int year, long current, long expected)
+    {
+        var fence = new RollbackFence(new FakeTimeProvider(new(year, 1, 1, 0, 0, 0, TimeSpan.Zero)), NullLogger.Instance);
+
+        fence.GetNextTerm(current).ShouldBe(expected);
+    }
+}
