@@ -52,6 +52,7 @@ internal sealed record Search(string Kind, string Name, Action Run)
         ("access", 4, seed => new AccessSearch().Only_permitted_requests_are_served((int)seed)),
         ("commands", 16, seed => new CommandSearch().Members_agree_and_each_command_does_what_it_says((int)seed)),
         ("damage", 4, seed => new DamageSearch().Damage_is_never_taken_for_data((int)seed)),
+        ("disks", 40, seed => new DiskRollbackSearch().A_rollback_heals_or_waits_for_an_operator((int)seed)),
         ("journal", 48, seed => new JournalSearch().The_journal_equals_its_model((int)seed).GetAwaiter().GetResult()),
         ("losses", 6, seed => new JournalLossSearch().Lost_keys_and_wrong_files_give_no_wrong_state((int)seed).GetAwaiter().GetResult()),
         ("restores", 8, seed => new JournalRestoreSearch().A_restore_loses_only_what_its_backup_lacks((int)seed)),

@@ -124,6 +124,7 @@ internal sealed partial class RaftCore
     {
         foreach (var entry in entries)
         {
+            if (_log.HasOtherContent(entry)) Truncate(entry.Index);
             if (_log.Matches(entry.Index, entry.Term)) continue;
             if (entry.Index <= _log.LastIndex) Truncate(entry.Index);
             _log.Append(entry);

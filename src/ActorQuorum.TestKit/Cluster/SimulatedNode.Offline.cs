@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.StateMachine;
@@ -118,8 +119,9 @@ public sealed partial class SimulatedNode
 
     private IReadOnlyList<Entry> ReadStoredEntries(out long baseIndex, out long term)
     {
+        using var directory = DataDirectory.OpenStopped(Disk, _options.DataDirectory);
         using var storage = LiveStorage.Open(
-            Disk, _options, Identity, Machine.NewIncarnation, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)));
+            Disk, directory, _options.Log, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)), isOwner: false);
         using var log = storage.Log;
         (baseIndex, term) = (storage.Durable.Base.Index, storage.Durable.State.Term);
         return [.. storage.ReadEntries(baseIndex)];

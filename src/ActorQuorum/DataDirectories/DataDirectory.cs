@@ -244,6 +244,6 @@ internal sealed class DataDirectory : IDisposable
             : $"{string.Join(" and ", others)} contain data, so the identity may be an older copy. Restore the log or the latest identity";
         return new DataDirectoryException(
             $"The data directory {path} has an identity, but {log} has no log: acknowledged entries may be lost. "
-            + $"{hint}, or move the whole directory away and let this node rejoin the cluster with an empty directory.");
+            + $"{hint}, or move the whole directory away and let this node rejoin the cluster with an empty directory and cluster.join.");
     }
 }

@@ -71,7 +71,8 @@ internal static class EraDirectories
         throw new DataDirectoryException(
             $"The data directory {root} has data in {string.Join(" and ", found)}, but no identity: "
             + $"the file {Path.Combine(root, IdentityFile.Name)} is missing. "
-            + "Restore that file, or move the whole directory away and let this node rejoin the cluster with an empty directory.");
+            + "Restore that file, or move the whole directory away and let this node rejoin the cluster "
+            + "with an empty directory and cluster.join.");
     }
 
     /// <summary>

@@ -57,6 +57,13 @@ internal sealed class OriginStamp
         try
         {
             _files.Delete(Path);
+            if (OperatingSystem.IsWindows())
+            {
+                // NTFS gives a new file the creation time of a file that had its name in the last 15 seconds ("tunneling").
+                _files.Open(Path, create: true).Dispose();
+                File.SetCreationTimeUtc(Path, DateTime.UtcNow);
+            }
+
             using (var file = _files.Open(Path, create: true))
                 file.Append(Encoding.ASCII.GetBytes(GetExpectedText() is { } text ? $"{text}\n{lastLine}" : ""));
 

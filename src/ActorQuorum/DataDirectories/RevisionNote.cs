@@ -24,9 +24,10 @@ internal sealed class RevisionNote(IFileSystem files, string root, ulong incarna
         return _saved;
     }
 
-    public void Save(RevisionMark[] marks)
+    public void Save(RevisionMark[] marks, bool isDurable = false)
     {
-        if (!marks.SequenceEqual(_saved) && HintFile.TryWrite(files, _path, Format(marks), isDurable: false)) _saved = marks;
+        if (!isDurable && marks.SequenceEqual(_saved)) return;
+        if (HintFile.TryWrite(files, _path, Format(marks), isDurable)) _saved = marks;
     }
 
     private static RevisionMark? Parse(string line) =>

@@ -4,7 +4,6 @@ using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
-using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.LocalFiles;
@@ -30,7 +29,8 @@ internal static class JoinRequest
     /// <param name="refusesFounder">Whether a founder's directory is an error. Otherwise all members can share the setting.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="IOException">
-    /// No member responds, or the cluster is another one, needs a newer release, or has not added this node yet.
+    /// The node has no data, and no member responds, or the cluster needs a newer release or has not added this node yet. A node with data
+    /// fails only the <see cref="SuccessorCheck"/>.
     /// </exception>
     public static async Task<NodeOptions> PrepareAsync(
         NodeOptions options, TlsClient? tls, bool refusesFounder, CancellationToken cancellationToken)
@@ -39,11 +39,10 @@ internal static class JoinRequest
         if (options.JoinAddresses.Count == 0 || options.Join is not null) return prepared;
         var endpoints = string.Join(',', options.JoinAddresses);
         IdentityFile? stored = null;
-        ClusterJoin? previousJoin;
         MemberListResponse answer;
         try
         {
-            previousJoin = OwnIdentity.FindPreviousJoin(new LocalFileSystem(), options);
+            var previousJoin = OwnIdentity.FindPreviousJoin(new LocalFileSystem(), options);
             stored = refusesFounder && previousJoin is null ? null : StoredIdentity.Find(options);
             answer = await ListMembersAsync(options, tls, isFirst: stored is null, cancellationToken).ConfigureAwait(false);
             if (stored is not null && answer.Header.ClusterId != stored.ClusterId && StoredIdentity.IsUnused(options))
@@ -62,18 +61,15 @@ internal static class JoinRequest
             throw new IOException($"{options.Name} cannot join: {e.Message}", e);
         }
 
-        if (stored is not null && answer.Header.ClusterId != stored.ClusterId && answer.Header.ClusterId != previousJoin?.ClusterId)
+        if (stored is not null)
         {
-            var mismatch = $"its data directory {options.DataDirectory} "
-                + $"belongs to cluster {stored.ClusterId:x}, but {endpoints} belongs to {answer.Header.ClusterId:x}.";
-            if (refusesFounder || await IsReplacedAsync(options, stored, tls, cancellationToken).ConfigureAwait(false))
-            {
-                throw new IOException($"{options.Name} cannot join: {mismatch} If that cluster has replaced this node's cluster, "
-                    + "move the data directory away and start the node again. "
-                    + "Without --join and cluster.join, the node would start, and both clusters could accept writes.");
-            }
-
-            return prepared with { Warnings = [.. options.Warnings, $"ignores cluster.join: {mismatch}"] };
+            // Reading the stored peers loads the whole directory, so an ordinary restart skips it.
+            if (answer.Header.ClusterId == stored.ClusterId) return prepared;
+            await SuccessorCheck.ThrowIfReplacedAsync(options, tls, cancellationToken).ConfigureAwait(false);
+            var warning = $"ignores cluster.join: its data directory {options.DataDirectory} belongs to cluster {stored.ClusterId:x}, "
+                + $"but a node at {endpoints} belongs to {answer.Header.ClusterId:x}. If that cluster has replaced this node's cluster, "
+                + "stop this node, because both clusters could accept writes. Otherwise correct the setting.";
+            return prepared with { Warnings = [.. options.Warnings, warning] };
         }
 
         if (answer.FeatureLevel > FeatureLevel.Current)
@@ -83,7 +79,6 @@ internal static class JoinRequest
                 + $"but this release supports only level {FeatureLevel.Current}. Install the release that the members run.");
         }
 
-        if (stored is not null) return prepared;
         try
         {
             MemberInfo[] members = [.. answer.Members.Select(ToMemberInfo)];
@@ -131,43 +126,6 @@ internal static class JoinRequest
         }
 
         throw firstFailure!;
-    }
-
-    /// <summary>
-    /// Whether another cluster has taken the place of this node's. A stale member or a stranger at one address must not prevent a start.
-    /// </summary>
-    private static async Task<bool> IsReplacedAsync(
-        NodeOptions options, IdentityFile stored, TlsClient? tls, CancellationToken cancellationToken)
-    {
-        var clusters = await ServingCluster.FindAsync(options, options.JoinAddresses, tls, cancellationToken).ConfigureAwait(false);
-        if (clusters.Any(cluster => cluster.Id == stored.ClusterId)) return false;
-        return clusters.Any(cluster =>
-            cluster.IsRebuilt ? IsSuccessor(cluster, options, stored) : !stored.IsRebuilt && cluster.HasMember(stored.Member));
-    }
-
-    /// <summary>
-    /// A successor is newer than this node's data. It has one of its members, unless the setting names only new machines. A node that was
-    /// split off and removed has none.
-    /// </summary>
-    private static bool IsSuccessor(ServingCluster rebuilt, NodeOptions options, IdentityFile stored)
-    {
-        try
-        {
-            using var store = OfflineNodeStore.Open(new LocalFileSystem(), options);
-            var state = store.Read();
-            var members = state.Durable.LatestMembership().Members;
-            var sharesMember = members.IsEmpty || members.Any(member => rebuilt.HasMember(member.Id) || HasAddress(member.Contact));
-            var asksOwnMembers = options.JoinAddresses.Any(
-                address => members.Any(member => HostAndPort.Matches(member.Contact.ClientAddress, GetAddress([address]))));
-            return (sharesMember || !asksOwnMembers) && rebuilt.Term > state.LastTerm;
-        }
-        catch (IOException)
-        {
-            return !stored.IsRebuilt;
-        }
-
-        bool HasAddress(MemberContact contact) =>
-            rebuilt.Answer.Members.Any(other => HostAndPort.Matches(contact.PeerAddress, GetAddress(other.PeerURLs)));
     }
 
     private static MemberInfo ToMemberInfo(Member member) => new(

@@ -16,6 +16,9 @@ internal sealed record ServingCluster(string Address, MemberListResponse Answer)
     /// <summary>Whether a restore, <c>recover</c> or <c>solo</c> has created the cluster. Elections never reach such a term.</summary>
     public bool IsRebuilt => Term >= FreshNumbers.WithoutClock.Term.Fallback;
 
+    /// <summary>Whether <c>solo</c> has created the cluster.</summary>
+    public bool IsSplitOff => SoloClusterId.Matches(Id);
+
     /// <summary>Asks each address once, and leaves out those that do not answer in time.</summary>
     public static async Task<ServingCluster[]> FindAsync(
         NodeOptions options, IEnumerable<string> addresses, TlsClient? tls, CancellationToken cancellationToken)

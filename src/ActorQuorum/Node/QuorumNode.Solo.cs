@@ -129,7 +129,7 @@ public sealed partial class QuorumNode : ISoloNode
     private void MakeSolo(OfflineNodeStore store)
     {
         var (before, stored, now) = (store.Identity.ClusterId, store.Read(), _services.Time.GetUtcNow());
-        var identity = store.MakeSolo(stored, NewIncarnation, NewId, now);
+        var identity = store.MakeSolo(stored, NewIncarnation, () => SoloClusterId.From(NewId()), now);
         _services.Logger.LogWarning(
             "{Node} has left cluster {Before:x16} and now forms cluster {Cluster:x16} alone. "
             + "It keeps its entries up to {Index}, and continues in term {Term} or later",

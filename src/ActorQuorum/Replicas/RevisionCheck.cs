@@ -15,18 +15,22 @@ internal sealed class RevisionCheck
     private const int MaxNotedMarks = 64;
 
     private readonly Lock _gate = new();
+
+    /// <summary>Orders the writes of the note. It is taken before <see cref="_gate"/>, which is never held during I/O.</summary>
+    private readonly Lock _noteGate = new();
+
     private readonly RevisionNote? _note;
     private readonly long[] _recent = new long[RecentEntries];
     private readonly List<RevisionMark> _noted;
 
     /// <summary>The noted marks that the replay has not reached yet.</summary>
-    private readonly Queue<RevisionMark> _toReplay;
+    private readonly List<RevisionMark> _toReplay;
 
     /// <summary>The marks of other members that this node has not reached yet: at most one for each member.</summary>
     private readonly List<PeerMark> _ahead = [];
 
     private readonly Dictionary<MemberId, bool> _agreements = [];
-    private readonly long _replayEnd;
+    private long _replayEnd;
     private long _firstIndex = 1;
     private long _lastIndex;
     private volatile bool _isInDoubt;
@@ -38,7 +42,7 @@ internal sealed class RevisionCheck
 
         // In a copy of a running node's files, the note can be ahead of the log.
         _noted = [.. (note?.Read() ?? []).Where(mark => mark.Index > appliedIndex && mark.Index <= lastLogIndex)];
-        _toReplay = new(_noted);
+        _toReplay = [.. _noted];
         Record(appliedIndex, revision);
     }
 
@@ -70,10 +74,10 @@ internal sealed class RevisionCheck
     {
         lock (_gate)
         {
-            while (_toReplay.TryPeek(out var earlier) && earlier.Index <= index)
+            while (_toReplay is [var earlier, ..] && earlier.Index <= index)
             {
                 if (earlier.Index == index && earlier.Revision != revision) throw new ReplayDiffersException(earlier, revision);
-                _toReplay.Dequeue();
+                _toReplay.RemoveAt(0);
             }
 
             _firstIndex = index == _lastIndex + 1 ? Math.Max(_firstIndex, index - RecentEntries + 1) : Math.Max(1, index);
@@ -98,6 +102,22 @@ internal sealed class RevisionCheck
             _toReplay.Clear();
             _agreements.Clear();
         }
+    }
+
+    /// <summary>
+    /// Forgets the marks of entries that a leader replaces, and returns whether there were any. That happens only after a rollback, and
+    /// only then does this method wait for the disk, so that no crash leaves the old marks beside the new entries.
+    /// </summary>
+    public bool TruncateFrom(long index)
+    {
+        lock (_gate)
+        {
+            _replayEnd = Math.Min(_replayEnd, index - 1);
+            if (_noted.RemoveAll(mark => mark.Index >= index) + _toReplay.RemoveAll(mark => mark.Index >= index) == 0) return false;
+        }
+
+        Save(isDurable: true);
+        return true;
     }
 
     /// <summary>Compares another member's revision with this node's, as soon as this node has applied the index.</summary>
@@ -132,9 +152,10 @@ internal sealed class RevisionCheck
         }
     }
 
-    /// <summary>Notes the newest mark for the next replay. One thread at a time may call this.</summary>
-    public void Save()
+    /// <summary>Notes the newest mark for the next replay.</summary>
+    public void Save(bool isDurable = false)
     {
+        using var writing = _noteGate.EnterScope();
         RevisionMark[] marks;
         lock (_gate)
         {
@@ -146,7 +167,7 @@ internal sealed class RevisionCheck
             marks = [.. _noted];
         }
 
-        _note?.Save(marks);
+        _note?.Save(marks, isDurable);
     }
 
     /// <summary>Keeps the earlier mark, because a node that lags would never reach the newest one.</summary>
@@ -178,4 +199,4 @@ internal sealed class RevisionCheck
 /// <summary>Stops a node whose replay would change what clients have already seen.</summary>
 internal sealed class ReplayDiffersException(RevisionMark earlier, long revision) : Exception(
     $"replaying the log gives revision {revision} at entry {earlier.Index}, which had revision {earlier.Revision} before the restart; "
-    + "start the previous build, or see docs/operate/corruption.md");
+    + "if the build has changed, start the previous build, and otherwise see docs/operate/corruption.md");

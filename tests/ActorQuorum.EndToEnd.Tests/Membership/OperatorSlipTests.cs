@@ -60,37 +60,62 @@ public sealed class OperatorSlipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task With_join_addresses_a_new_cluster_starts_beside_old_members_but_they_do_not_start_beside_it()
+    public async Task A_recovered_node_starts_beside_old_members_but_they_stay_stopped_beside_it()
     {
-        await N1.KillAsync();
-        await CliProcess.SucceedAsync("solo", "-c", N1.ConfigFile, "--yes");
+        foreach (var node in Cluster.Nodes) await node.KillAsync();
+        (await RecoverAsync(N1)).ExitCode.ShouldBe(0);
+        N2.Start();
+        N3.Start();
         await N2.ReadAsync("key");
 
-        await N1.Start("--set", $"cluster.join={N2.ClientAddress}").WaitForOutputAsync("counts n1 as a member");
+        await StartWithJoin(N1, N2).WaitForOutputAsync("counts n1 as a member");
         await N1.WriteAsync("key", "new");
 
         await N2.KillAsync();
-        var refused = await CliProcess.RunAsync(N2.Start("--set", $"cluster.join={N1.ClientAddress}"));
-        refused.Errors.ShouldContain("n2 cannot join: its data directory");
+        (await CliProcess.RunAsync(StartWithJoin(N2, N1))).Errors.ShouldContain("n2 cannot join: its data directory");
+        await N1.KillAsync();
+        (await CliProcess.RunAsync(StartWithJoin(N2, N1))).Errors.ShouldContain("both clusters could accept writes");
+
+        File.Delete(Directory.GetFiles(N2.DataDirectory, "stopped-*").ShouldHaveSingleItem());
+        StartWithJoin(N2, N1);
+        (await N2.ReadAsync("key")).ShouldBe("old");
     }
 
-    [Fact]
-    public async Task A_node_that_was_split_off_and_removed_does_not_keep_the_others_from_starting()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_node_that_was_split_off_does_not_keep_the_others_from_starting(bool isRunning)
     {
-        await N3.KillAsync();
+        if (!isRunning) await N3.KillAsync();
         await CliProcess.SucceedAsync("solo", "-c", N3.ConfigFile, "--yes");
-        await N1.ReadAsync("key");
-        await CliProcess.SucceedAsync("member", "remove", "n3", "--endpoints", N1.ClientAddress);
-        N3.Start();
+        if (!isRunning) N3.Start();
         await N3.WriteAsync("key", "split");
         await N1.KillAsync();
+        await N2.KillAsync();
 
-        var sentAway = await CliProcess.RunAsync(N1.Start("--set", $"cluster.join={N3.ClientAddress}"));
-        sentAway.Errors.ShouldContain("both clusters could accept writes");
-        await N1.Start("--set", $"cluster.join=[\"{N3.ClientAddress}\", \"{N1.ClientAddress}\"]").WaitForOutputAsync("ignores cluster");
+        foreach (var node in new[] { N1, N2 }) await StartWithJoin(node, N3).WaitForOutputAsync("ignores cluster.join");
 
         (await N1.ReadAsync("key")).ShouldBe("old");
     }
+
+    [Fact]
+    public async Task A_recovered_cluster_at_a_stale_join_address_does_not_keep_a_member_from_starting()
+    {
+        await N3.KillAsync();
+        await N1.ReadAsync("key");
+        await CliProcess.SucceedAsync("member", "remove", "n3", "--endpoints", N1.ClientAddress);
+        await N1.KillAsync();
+        await N2.KillAsync();
+        (await RecoverAsync(N3)).ExitCode.ShouldBe(0);
+        N3.Start();
+        await N3.WriteAsync("key", "drill");
+
+        foreach (var node in new[] { N1, N2 }) await StartWithJoin(node, N3).WaitForOutputAsync("ignores cluster.join");
+
+        (await N1.ReadAsync("key")).ShouldBe("old");
+    }
+
+    private static CliProcess StartWithJoin(RealNode node, RealNode target) => node.Start("--set", $"cluster.join={target.ClientAddress}");
 
     private static Task<CliProcess> RecoverAsync(RealNode node) => CliProcess.RunAsync("recover", "-c", node.ConfigFile, "--yes");
 }

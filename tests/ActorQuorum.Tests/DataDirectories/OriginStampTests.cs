@@ -14,7 +14,6 @@ public sealed class OriginStampTests : IDisposable
     [InlineData(true)]
     public void A_backup_of_a_running_node_is_a_copy_even_if_it_is_restored_in_place(bool isRestored)
     {
-        Skip.IfNot(OperatingSystem.IsLinux(), "Windows gives a file the time of the one that it replaces.");
         var running = new OriginStamp(_folder.FullName, incarnation: 1);
         var backup = File.ReadAllText(running.Path);
         Skip.If(backup.Length == 0, "The file system has no times of creation.");
@@ -33,11 +32,12 @@ public sealed class OriginStampTests : IDisposable
 
     private static void AwaitNextFileTime(string path)
     {
+        string later;
         do
         {
-            File.Delete($"{path}.later");
-            File.WriteAllText($"{path}.later", "");
+            later = $"{path}.{Guid.NewGuid():n}";
+            File.WriteAllText(later, "");
         }
-        while (FileIdentity.FindBirth($"{path}.later") == FileIdentity.FindBirth(path));
+        while (FileIdentity.FindBirth(later) <= FileIdentity.FindBirth(path));
     }
 }

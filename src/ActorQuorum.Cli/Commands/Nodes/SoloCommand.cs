@@ -79,7 +79,8 @@ internal static class SoloCommand
         var lost = giveUp.Choose(parsed, state, options.Name);
         OfflineNode.WarnAboutClock(new(DateTimeOffset.UtcNow));
         node.Confirm(parsed, warning(state));
-        var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow, lost);
+        ulong NewClusterId() => isRecovery ? OfflineNode.NewClusterId() : SoloClusterId.From(OfflineNode.NewClusterId());
+        var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, NewClusterId, DateTimeOffset.UtcNow, lost);
         if (state.Salvage is { } salvage)
             Console.WriteLine($"The new index has {salvage.KeptKeys} keys, and no history before revision {state.Snapshot.Revision}.");
         if (lost.Count > 0)
@@ -104,7 +105,8 @@ internal static class SoloCommand
             if (!isOwn && !(cluster.IsRebuilt && others.Any(member => cluster.HasMember(member.Id)))) continue;
             var reason = isOwn
                 ? $"its cluster still has a quorum at {cluster.Address}. Start the node, or stop the other members first."
-                : $"the member at {cluster.Address} was already restored or recovered. Reset this node, and add it to that cluster.";
+                : $"the member at {cluster.Address} was already {(cluster.IsSplitOff ? "split off" : "restored or recovered")}. "
+                    + "If that cluster has the data that you need, move this node's data directory away, and add the node there.";
             throw new CommandFailedException(
                 ExitCode.Failed, $"{options.Name} was not recovered, because {reason} To create a second cluster, use `aq solo`.");
         }

@@ -71,6 +71,13 @@ internal sealed class RaftLog
     /// </summary>
     public bool Matches(long index, long term) => index < BaseIndex || (index <= LastIndex && TermAt(index) == term);
 
+    /// <summary>
+    /// Whether a different entry with the same index and term is in memory. Members whose disks were rolled back can use a term twice.
+    /// </summary>
+    public bool HasOtherContent(Entry entry) =>
+        entry.Index >= FirstLoadedIndex && entry.Index <= LastIndex && TermAt(entry.Index) == entry.Term
+        && !this[entry.Index].Payload.Span.SequenceEqual(entry.Payload.Span);
+
     /// <summary>Whether a candidate's log is at least as up to date as this log (Raft §5.4.1).</summary>
     public bool IsUpToDate(long lastIndex, long lastTerm) => lastTerm > LastTerm || (lastTerm == LastTerm && lastIndex >= LastIndex);
 

@@ -22,6 +22,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     private readonly TroubleWatch _troubles = new(node);
     private readonly HeartbeatMarks _marks = new(node);
     private readonly ClaimWatch _claims = new(context, node, core);
+    private readonly ForkGuard _forks = new(node, core);
     private readonly LagWatch _lag = new(node);
     private readonly LogRoom _room = new(context, node);
     private readonly LeaderFitness _fitness = new(node);
@@ -96,6 +97,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         var status = Publish(effects);
         _messages.Sent(effects);
         _room.EndTurn(status.LastIndex);
+        _forks.EndTurn(effects);
 
         // The leader writes to disk in parallel with its followers. Only messages that depend on the write wait for it.
         foreach (var message in effects.Messages) Send(message);
@@ -125,6 +127,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
 
     private void Step(RaftInput input)
     {
+        _forks.Check(input);
         core.Step(_context.Now, input);
         _hasSnapshotArrived |= input is SnapshotArrived;
     }

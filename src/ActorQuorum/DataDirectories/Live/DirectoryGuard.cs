@@ -95,7 +95,7 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
             $"{text} It has stopped acknowledging writes. Find out what changed {directory.Root} or its volume. "
             + "If you still have the files, put them back and start the node. Otherwise move the directory away, and "
             + (isAlone ? "restore a backup with `aq snapshot restore`."
-                : $"start the node{(_joined is null ? "" : " with --join")}. It gets the data from the other members."),
+                : "start the node with --join or cluster.join. It gets the data from the other members."),
             loss);
     }
 

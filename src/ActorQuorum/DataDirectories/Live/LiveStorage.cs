@@ -92,6 +92,7 @@ internal sealed class LiveStorage : IDisposable
         try
         {
             new ClaimNote(files, directory).ThrowIfFound();
+            new StopMarker(files, directory.Root, directory.Incarnation).ThrowIfFound();
             progress?.IsReading = true;
             var storage = Open(files, directory, options.Log, machine, progress: progress);
             progress?.IsReading = false;
@@ -174,7 +175,7 @@ internal sealed class LiveStorage : IDisposable
         throw new DataDirectoryException(
             $"The log in {directory.LogDirectory} needs processors that this build of {name} does not have: {missing}. "
             + $"Without them, the state of {name} would differ from the other members. Start it with the same build as the others. "
-            + "If the other members no longer have the processor, reset this node so that it copies their state.");
+            + "If the other members have a quorum and no longer have the processor, reset this node so that it copies their state.");
     }
 
     /// <summary>Reports that an earlier process has lost its files, unless this directory is an older copy of them.</summary>

@@ -51,7 +51,8 @@ internal sealed record LossNote(string Path, ulong Incarnation, long Term, ulong
             + $"not at entry {LastIndex} in term {Term}. Put the newest files back. Otherwise "
             + (durable.LatestMembership().Members.Length == 1
                 ? $"restore a backup, or delete {Path} to continue with the older data."
-                : "run `aq reset`, so that this node gets the data from the other members."));
+                : "run `aq reset` if the other members have a quorum, so that this node gets their data. "
+                    + "If they have lost their data too, keep this directory for `aq recover`."));
     }
 
     /// <summary>A note that was only partly written still counts, because the loss has happened.</summary>

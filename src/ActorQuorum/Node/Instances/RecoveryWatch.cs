@@ -11,7 +11,8 @@ namespace ActorQuorum.Node.Instances;
 internal static class RecoveryWatch
 {
     private const string Remedy =
-        "The two clusters do not share data, so keep only one. Stop and reset the nodes of the other cluster, and add them as members.";
+        "The two clusters do not share data, so save a backup of each and choose one. "
+        + "Stop and reset the nodes of the cluster that you discard, and add them as members.";
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);
 

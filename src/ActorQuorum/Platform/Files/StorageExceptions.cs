@@ -8,7 +8,7 @@ internal sealed class StorageDamagedException : Storage.StorageDamagedException
     public StorageDamagedException(string file, long offset, string problem)
         : base($"The log is corrupt: {file} at offset {offset}: {problem}. "
             + "A crash cannot cause this corruption, and acknowledged entries may be lost. Move the data directory away and let this node "
-            + "rejoin the cluster with an empty directory, or else restore a backup. Do not repair the file by hand.")
+            + "rejoin the cluster with an empty directory and cluster.join, or else restore a backup. Do not repair the file by hand.")
     {
         File = file;
         Offset = offset;

@@ -1,0 +1,115 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.Replicas;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Election;
+
+/// <summary>
+/// Handles a leader that lacks committed entries, which Raft rules out (§5.4) unless disks were rolled back. The ElectionActor calls it
+/// before the core sees an input, so that a member stops with its log and term unchanged.
+/// </summary>
+/// <remarks>
+/// If the member's state has writes that the leader contradicts, it may hold their last copy, so it stops and leaves a
+/// <see cref="StopMarker"/>. After a restart, the state is that of the snapshot, and a leader can replace later entries as usual.
+/// </remarks>
+internal sealed class ForkGuard(Replica node, RaftCore core)
+{
+    /// <exception cref="HistoryForkedException">The input contradicts a committed entry.</exception>
+    public void Check(RaftInput input)
+    {
+        switch (input)
+        {
+            case Received(AppendEntries append) when IsAccepted(append.Term, append.Founding):
+                CheckLeader(append.From, append.Term, append.PreviousIndex, append.PreviousTerm);
+                CheckEntries(append);
+                break;
+            case Received(Heartbeat beat) when IsAccepted(beat.Term, beat.Founding):
+                CheckLeader(beat.From, beat.Term, beat.CommitIndex, beat.CommitTerm);
+                break;
+            case SnapshotArrived(var from, var term, var snapshot) when IsAccepted(term, HardState.ComputeFingerprint(snapshot.Founding)):
+                CheckLeader(from, term, snapshot.Index, snapshot.Term);
+                if (Contradicts(snapshot.Index, snapshot.Term)) throw Halt(from);
+                break;
+        }
+    }
+
+    /// <summary>Discards the noted revisions of the entries that this turn replaces, before the log changes on the disk.</summary>
+    public void EndTurn(Effects effects)
+    {
+        if (effects.Persist is { TruncateFrom: > 0 } persist) OnReplacing(persist.TruncateFrom);
+        if (effects.InstallSnapshot is { } snapshot && !core.Log.Matches(snapshot.Index, snapshot.Term)) OnReplacing(snapshot.Index);
+    }
+
+    private void OnReplacing(long index)
+    {
+        if (!node.Revisions.TruncateFrom(index)) return;
+        node.Logger.LogError(
+            "{Node} is replacing its log from entry {Index} on, which it had applied before its restart. The leader lacks those entries, "
+            + "probably because disks were rolled back, so any writes in them are lost (docs/reference/recovery.md).", node.Name, index);
+    }
+
+    private bool IsAccepted(long term, ulong founding) =>
+        term >= core.Term && (founding == 0 || core.ProvenFounding == 0 || founding == core.ProvenFounding);
+
+    /// <summary>Checks a leader that has an entry of <paramref name="entryTerm"/> at the index. A term of zero is unknown.</summary>
+    private void CheckLeader(MemberId leader, long term, long index, long entryTerm)
+    {
+        if (entryTerm > 0 && Contradicts(index, entryTerm) && HasWritesFrom(Math.Min(index, core.CommitIndex))) throw Halt(leader);
+        if (term != core.Term || core.Leader.IsNone || core.Leader == leader) return;
+
+        // The term has two leaders, and it is unknown where their logs begin to differ.
+        throw Halt(leader);
+    }
+
+    private void CheckEntries(AppendEntries append)
+    {
+        if (append.PreviousIndex >= core.CommitIndex || !core.Log.Matches(append.PreviousIndex, append.PreviousTerm)) return;
+        foreach (var entry in append.Entries)
+        {
+            if (entry.Index > core.CommitIndex) return;
+            if (!Contradicts(entry.Index, entry.Term) && !core.Log.HasOtherContent(entry)) continue;
+            throw HasWritesFrom(entry.Index)
+                ? Halt(append.From)
+                : new HistoryForkedException($"{Describe(append.From)} Those entries contain no writes, so start the node again.");
+        }
+    }
+
+    /// <summary>Terms never fall along a log, so an index outside the committed part of the log can show a conflict too.</summary>
+    private bool Contradicts(long index, long term)
+    {
+        if (index < core.Log.BaseIndex) return term > core.Log.BaseTerm;
+        return index > core.CommitIndex ? term < core.Log.TermAt(core.CommitIndex) : term != core.Log.TermAt(index);
+    }
+
+    /// <summary>Entries that are in a snapshot or only on the disk count as writes.</summary>
+    private bool HasWritesFrom(long index)
+    {
+        if (index < core.Log.FirstLoadedIndex || index <= node.Snapshots?.Newest?.Header.Index) return true;
+        for (; index <= core.CommitIndex; index++)
+            if (core.Log[index].Kind == EntryKind.Command)
+                return true;
+        return false;
+    }
+
+    private string Describe(MemberId leader) =>
+        $"The log of the leader {node.NameOf(leader)} conflicts with entries that {node.Name} has committed, "
+        + "probably because members were started from old disks or directories.";
+
+    /// <summary>The marker is written on the actor's thread, so that it exists before the process can end.</summary>
+    private HistoryForkedException Halt(MemberId leader)
+    {
+        if (node.Snapshots is not { Files: var files }) return new(Describe(leader));
+        var root = node.Options.DataDirectory;
+        return new(new StopMarker(files, root, node.Storage.Incarnation).Write(
+            $"{Describe(leader)} {root} may hold the only copy of acknowledged writes, so {node.Name} stays stopped. "
+            + "To keep its data, stop all members, copy their data directories, and run `aq recover` on this one. "
+            + $"If the other members have a quorum and you prefer their data, move {root} away and start this node with cluster.join "
+            + "(docs/reference/recovery.md)."));
+    }
+}
+
+/// <summary>Stops a member whose leader contradicts its committed entries.</summary>
+internal sealed class HistoryForkedException(string message) : Exception(message);

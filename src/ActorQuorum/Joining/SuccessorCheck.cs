@@ -1,0 +1,54 @@
+using ActorQuorum.Client.Transport;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
+
+namespace ActorQuorum.Joining;
+
+/// <summary>
+/// Keeps the old members of a recovered or restored cluster from forming a second quorum. It asks only the peers in the member's own log,
+/// because a join address may belong to anyone by now.
+/// </summary>
+internal static class SuccessorCheck
+{
+    /// <exception cref="DataDirectoryException">A peer has replaced the cluster, and no peer has a quorum in the old one.</exception>
+    public static async Task ThrowIfReplacedAsync(NodeOptions options, TlsClient? tls, CancellationToken cancellationToken)
+    {
+        var files = new LocalFileSystem();
+        IdentityFile identity;
+        DurableState state;
+        try
+        {
+            using var store = OfflineNodeStore.Open(files, options);
+            identity = store.Identity;
+            state = store.Read().Durable;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The start reports an unusable directory with its own remedy.
+            return;
+        }
+
+        var marker = new StopMarker(files, options.DataDirectory, identity.Incarnation);
+        marker.ThrowIfFound();
+        var peers = state.LatestMembership().Members.Where(member => member.Id != identity.Member).ToArray();
+        var addresses = peers.Select(peer => peer.Contact.ClientAddress);
+        var clusters = await ServingCluster.FindAsync(options, addresses, tls, cancellationToken).ConfigureAwait(false);
+        if (clusters.Any(cluster => cluster.Id == identity.ClusterId)) return;
+        if (clusters.FirstOrDefault(IsSuccessor) is not { } successor) return;
+        throw new DataDirectoryException(marker.Write(
+            $"{options.Name} cannot join: its data directory {options.DataDirectory} belongs to cluster {identity.ClusterId:x}, "
+            + $"but its peer at {successor.Address} was recovered or restored as cluster {successor.Id:x}, "
+            + "and both clusters could accept writes. To join the new cluster, move the data directory away, run `aq member add` there, "
+            + $"and start this node. To keep the old cluster instead, stop the new one and delete {marker.Path}."));
+
+        // Names are compared instead of member IDs, because a restore with another cluster.id changes the IDs.
+        bool IsSuccessor(ServingCluster cluster) =>
+            cluster.IsRebuilt && !cluster.IsSplitOff && cluster.Term > state.LastTerm
+            && cluster.Answer.Members.Any(member => peers.Any(peer => peer.Contact.Name == member.Name));
+    }
+}
