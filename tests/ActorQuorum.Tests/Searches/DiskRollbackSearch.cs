@@ -1,3 +1,5 @@
+using System.Text;
+using ActorQuorum.Actors.Upkeep;
 using ActorQuorum.Configuration;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
@@ -35,7 +37,7 @@ public sealed class DiskRollbackSearch
         NewestKeepsRunning,
     }
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 10)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 10), 224, 1289];
 
     private Random Random => _cluster.Random;
 
@@ -63,10 +65,16 @@ public sealed class DiskRollbackSearch
 
         var mayHalt = _scenario == Scenario.NewestKeepsRunning || (_scenario > Scenario.Minority && (_takesSnapshots || _hasForked));
         Check(mayHalt || _halted.Count == 0, "NoOperatorNeeded", $"expected no halted member, found {string.Join(", ", _halted.Keys)}");
-        if (_scenario == Scenario.NewestKeepsRunning && !_halted.ContainsKey(newest)) CheckKeys("AppliedWritesSurvive", newest, history);
+        if (_scenario == Scenario.NewestKeepsRunning && !_halted.ContainsKey(newest))
+            CheckKeys("AppliedWritesSurvive", newest, [.. history.Where(key => !IsSavedByRepair(newest, key))]);
         if (_halted.Count > 0 && (_cluster.Leader is null || Random.OneIn(2))) RecoverHaltedMember();
         else ResetHaltedMembersAndConverge();
     }
+
+    /// <summary>Two logs can match by index and term if terms were used twice. A repair then saves the state that it replaces.</summary>
+    private static bool IsSavedByRepair(SimulatedNode node, string key) =>
+        node.Disk.List("data").Contains(ReplacedState.FileName)
+        && node.Disk.Bytes(Path.Combine("data", ReplacedState.FileName)).AsSpan().IndexOf(Encoding.UTF8.GetBytes(key)) >= 0;
 
     private NodeOptions Configure(NodeOptions options) => options with
     {
