@@ -50,6 +50,8 @@ internal sealed record Search(string Kind, string Name, Action Run)
         ("decisions", 4, seed => new ProjectionControlTests().Random_decisions_leave_the_view_that_they_promise((int)seed)),
         ("constant", 4, seed => new VotingSimulationRun(new() { Seed = seed }).Execute()),
         ("access", 4, seed => new AccessSearch().Only_permitted_requests_are_served((int)seed)),
+        ("logins", 12, seed => new OutdatedUsersTests().A_member_without_a_leader_revives_no_access((int)seed)),
+        ("revocations", 2, seed => new LoggedRevocationTests().A_replaying_node_allows_only_what_every_later_state_allows((int)seed)),
         ("commands", 16, seed => new CommandSearch().Members_agree_and_each_command_does_what_it_says((int)seed)),
         ("damage", 4, seed => new DamageSearch().Damage_is_never_taken_for_data((int)seed)),
         ("disks", 40, seed => new DiskRollbackSearch().A_rollback_heals_or_waits_for_an_operator((int)seed)),

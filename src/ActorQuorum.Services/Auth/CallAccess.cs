@@ -27,6 +27,11 @@ internal sealed class CallAccess(
     private static readonly Status s_needsNewLogin =
         new(StatusCode.Unavailable, "actorquorum: this stream needs a new login, so open it again");
 
+    private static readonly Status s_removed = ErrorTable.TryAgain(new(
+        StatusCode.Unavailable,
+        "actorquorum: this node was removed from its cluster, or a majority ignores it, so it cannot verify users. "
+        + "Use another member. To run `aq solo` or `aq reset`, stop this node first"));
+
     private static readonly FrozenDictionary<string, Rule>.AlternateLookup<ReadOnlySpan<char>> s_services = new Dictionary<string, Rule>
     {
         ["/etcdserverpb.KV"] = Rule.Data,
@@ -72,7 +77,7 @@ internal sealed class CallAccess(
         Data,
     }
 
-    /// <summary>The users and roles, as this node has applied them.</summary>
+    /// <summary>The users and roles, that this node admits.</summary>
     public AuthState State => _node?.Auth ?? AuthState.Initial;
 
     public AuthTokens Tokens { get; init; } = new(time);
@@ -86,6 +91,9 @@ internal sealed class CallAccess(
 
     /// <summary>Whether authentication may be enabled although this node's state says otherwise. Its first leader will tell.</summary>
     public bool MayLackUsers => IsStarting && !State.IsEnabled;
+
+    /// <summary>Whether the node must serve no keys from its own state, because they may need a login by now.</summary>
+    public bool MayHaveMissedAuth => _node is { MayHaveMissedAuth: true };
 
     private bool IsStarting => startup is { IsStarting: true };
 
@@ -119,8 +127,10 @@ internal sealed class CallAccess(
         if (request is OpenSessionRequest) return;
         var rule = GetRule(request, context.Method);
         if (isAdminAddress is not null) CheckAddress(rule, isAdminAddress(ClientCall.Of(context).Server));
-        if (rule is Rule.Data or Rule.CheckedByService or Rule.MemberChange) return;
         var auth = State;
+
+        // A removed member never learns that a user was deleted. Listing the members needs no user.
+        if (auth.IsEnabled && _node!.View is { SeemsRemoved: true } && request is not MemberListRequest) throw s_removed.ToException();
         switch (rule)
         {
             case Rule.Administration:
@@ -153,6 +163,16 @@ internal sealed class CallAccess(
     /// </summary>
     /// <exception cref="RpcException">The caller is not a user.</exception>
     public void CheckUser(in Caller caller) => ThrowIf(AccessRules.CheckUser(State, caller));
+
+    /// <summary>Checks a serializable read, which the state machine checks only against the users that it has applied.</summary>
+    /// <exception cref="RpcException">The read is not permitted, or the node cannot tell.</exception>
+    public void CheckLocalRead(in Caller caller, ReadOnlyMemory<byte> query)
+    {
+        if (MayHaveMissedAuth) throw ErrorTable.NoLeader.ToException();
+        CheckUser(caller);
+        if (_node is { IsReplayingAuth: true, View: { } view } && Command.TryDecode(query, out var kind, out var request))
+            ThrowIf(AccessRules.Check(State, caller, kind, request, view.State.View.Keys));
+    }
 
     /// <summary>Checks whether the user of a call may read all keys of an interval, for example to watch them.</summary>
     /// <returns>The reason for a refusal, or null.</returns>

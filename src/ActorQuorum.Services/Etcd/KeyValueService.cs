@@ -119,7 +119,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
 
     private void Check(ReadOnlyMemory<byte> bytes, Consistency? read, in Caller caller)
     {
-        if (read == Consistency.Serializable) access.CheckUser(caller);
+        if (read == Consistency.Serializable) access.CheckLocalRead(caller, bytes);
 
         // Include the command prefix in the size, as the nodes do, so that no node rejects the command later.
         if (read is null && bytes.Length > requestLimitBytes) throw ErrorTable.TooLarge.ToException();

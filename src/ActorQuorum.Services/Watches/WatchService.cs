@@ -51,6 +51,7 @@ internal sealed class WatchService(
 
     private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref AuthUser? user)
     {
+        if (access.MayHaveMissedAuth) throw ErrorTable.TryAgain(ErrorTable.NoLeader).ToException();
         var early = access.EarlyRefusals;
         try
         {

@@ -20,11 +20,14 @@ internal interface IServedNode : IWatchSource
 
     NodeCertificates? Certificates => null;
 
-    /// <summary>The users and roles as of the node's last applied entry.</summary>
+    /// <summary>The users and roles as of the node's last applied entry, without what a restarted node's log revokes.</summary>
     AuthState Auth { get; }
 
     /// <summary>Whether the node has restarted, and has not yet reapplied all changes to users and roles in its log.</summary>
     bool IsReplayingAuth { get; }
+
+    /// <summary>Whether the cluster may have enabled authentication, although it is disabled in <see cref="Auth"/>.</summary>
+    bool MayHaveMissedAuth => false;
 
     /// <inheritdoc cref="ReplicaView.Starting"/>
     string? Starting { get; }

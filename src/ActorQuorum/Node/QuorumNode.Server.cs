@@ -29,6 +29,8 @@ public sealed partial class QuorumNode : IServedNode
 
     bool IServedNode.IsReplayingAuth => _instance.IsReplayingAuth;
 
+    bool IServedNode.MayHaveMissedAuth => _instance.MayHaveMissedAuth;
+
     string? IServedNode.Starting => _instance.Actors.View.Starting;
 
     MemoryBudget IServedNode.Memory => _services.Memory;

@@ -32,6 +32,9 @@ internal sealed record PeerOptions
     /// </summary>
     public Func<bool>? AcceptsUnknownPeers { get; init; }
 
+    /// <summary>Returns the leader that this node follows, which can be a member that it does not know yet.</summary>
+    public Func<MemberId> GetLeader { get; init; } = static () => MemberId.None;
+
     /// <summary>The highest feature level that this node supports.</summary>
     public int SupportedLevel { get; init; } = FeatureLevel.Current;
 
@@ -40,8 +43,8 @@ internal sealed record PeerOptions
     /// <summary>Returns this node's <see cref="MessageHeader.UsersEntry"/>.</summary>
     public Func<LogPosition> FindUsersEntry { get; init; } = static () => default;
 
-    /// <summary>Gets the <see cref="MessageHeader.UsersEntry"/> of a leader's message, before any actor gets that message.</summary>
-    public Action<LogPosition>? HearLeader { get; init; }
+    /// <summary>Gets each message's <see cref="MessageHeader.UsersEntry"/> before the actors, and whether a leader sent it.</summary>
+    public Action<LogPosition, bool>? HearMember { get; init; }
 
     /// <summary>Returns the feature level that this node has applied. The constant election has no log, so its level never rises.</summary>
     public Func<int> ClusterLevel { get; init; } = static () => FeatureLevel.Initial;

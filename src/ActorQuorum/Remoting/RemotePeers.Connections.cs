@@ -33,7 +33,7 @@ internal sealed partial class RemotePeers
 
         if (peer!.Process != header.Process) OnProcessChanged(peer, header.Process);
         peer.TakesBackups = header.SupportedLevel >= FeatureLevel.BackupNotices ? header.TakesBackups : null;
-        if (isFromLeader) _options.HearLeader?.Invoke(header.UsersEntry);
+        _options.HearMember?.Invoke(header.UsersEntry, isFromLeader);
         if (!peer.IsConnected && peer.LoggedAsConnected == false && header.Contact is { } contact) CompareAddresses(peer, contact);
         return true;
     }

@@ -39,10 +39,12 @@ internal sealed partial class RemotePeers : IPeers
         foreach (var (id, address) in options.Peers) Add(id, address);
         var admission = PeerAdmission.Get(system);
         var dialHosts = options.DialAddresses.Values.Select(address => HostAndPort.TryParse(address)?.Host).OfType<string>();
-        admission.MemberHosts = _peers.Select(peer => peer.Value.Address.Host).Concat(dialHosts);
+        var members = _peers.Select(each => each.Value).Where(peer => !peer.IsUnknown);
+        admission.MemberHosts = members.Select(peer => peer.Address.Host).Concat(dialHosts);
+        admission.GetLeaderHost = () => _peers.GetValueOrDefault(options.GetLeader())?.Address.Host;
 
         // A node without peers must hear another cluster that counts it as a member, and has no member that a caller could pose as.
-        admission.AdmitsUnknownHosts = () => !_isStarted || _peers.IsEmpty || options.AcceptsUnknownPeers?.Invoke() == true;
+        admission.AdmitsUnknownHosts = () => !_isStarted || !members.Any() || options.AcceptsUnknownPeers?.Invoke() == true;
 
         // Subscribe now: Akka reports a new connection only once, and the node's actors may open one before Start is called.
         _listener = _system.SystemActorOf(Props.Create(() => new ConnectionActor(this)), "peers");
@@ -111,7 +113,9 @@ internal sealed partial class RemotePeers : IPeers
         }
     }
 
-    public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.GetValueOrDefault(member)?.IsConnected == true);
+    public PeerConnection GetConnectionStatus(MemberId member) => _peers.TryGetValue(member, out var peer)
+        ? new(member, peer.IsConnected) { IsRejected = !peer.IsConnected && SendQueues.Get(_system).IsRejectedBy(peer.Address) }
+        : new(member, IsConnected: false);
 
     public string? GetDialledAddress(MemberId member) => _peers.TryGetValue(member, out var peer) ? Format(peer.Address) : null;
 

@@ -18,6 +18,7 @@ internal sealed class ReplicaView(
     private readonly bool _hasWildcard = HostAndPort.IsWildcard(self.PeerAddress) || HostAndPort.IsWildcard(self.ClientAddress);
     private volatile IReadOnlyList<MemberInfo>? _members;
     private volatile bool _isDetached;
+    private volatile bool _isUnlisted;
     private volatile bool _isStopping;
     private volatile int _mostMembers;
     private bool _wasMember;
@@ -45,7 +46,11 @@ internal sealed class ReplicaView(
     /// <summary>The latest configuration in the data directory at the start. It is newer than the node's settings.</summary>
     public Membership StoredMembers
     {
-        init => _members = value.Find(self.Id) is null ? null : ToMemberInfos(value);
+        init
+        {
+            _members = value.Find(self.Id) is null ? null : ToMemberInfos(value);
+            _isUnlisted = OmitsSelf(value);
+        }
     }
 
     /// <summary>
@@ -186,10 +191,16 @@ internal sealed class ReplicaView(
     /// <summary>Whether this node was removed: a committed configuration contained it, and a later one does not.</summary>
     public bool IsDetached => _isDetached;
 
+    /// <summary>
+    /// Whether the node must assume that it was removed. After a restart, it cannot know that the removal in its log was committed.
+    /// </summary>
+    public bool SeemsRemoved => (_isUnlisted && Core.Leader.IsNone) || Problems.Find(ProblemKind.Removed) is not null;
+
     /// <summary>Adopts the members of a committed configuration. Until then, the members are those of the start.</summary>
     public void ApplyConfiguration(ConfigurationInUse configuration)
     {
         _mostMembers = Math.Max(_mostMembers, configuration.Latest.Members.Length);
+        _isUnlisted = OmitsSelf(configuration.Latest);
         if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
         _members = ToMemberInfos(configuration.Latest);
         CommittedClientAddress = configuration.Latest.Find(self.Id)?.Contact.ClientAddress;
@@ -202,6 +213,8 @@ internal sealed class ReplicaView(
 
     /// <inheritdoc cref="AdvertisedAddresses.Of(ClusterMember)"/>
     public MemberInfo ToMemberInfo(ClusterMember member) => _addresses.Of(member);
+
+    private bool OmitsSelf(Membership membership) => !membership.Members.IsEmpty && membership.Find(self.Id) is null;
 
     private MemberInfo[] ToMemberInfos(Membership membership) =>
         [.. membership.Members.Select(ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Tests.ActorSystems;
 using ActorQuorum.Tests.Platform;
@@ -62,6 +63,41 @@ public sealed class PeerAdmissionTests : IDisposable
         else if (state != Receiver.IsAlone) receiver.Peers.Connect(new(3), new PeerAddress("n3", $"{elsewhere.LocalEndpoint}"));
 
         (await IsAdmittedAsync(systems, caller, receiver)).ShouldBe(isAdmitted, string.Join('\n', systems.Loggers.Lines));
+    }
+
+    [SkippableFact]
+    [Trait("Length", "medium")]
+    public async Task Once_a_node_has_a_leader_only_that_leader_and_members_stay_connected()
+    {
+        await _files.CreateRootAsync("ca");
+        await using var systems = new NodeSystems();
+        var leaderId = MemberId.None;
+        var receiver = await StartAsync(1, options => options with
+        {
+            AcceptsUnknownPeers = () => leaderId.IsNone, GetLeader = () => leaderId,
+        });
+        var leader = await StartAsync(2);
+        var added = await StartAsync(3);
+        var service = await StartAsync(4);
+        foreach (var caller in new[] { leader, added, service }) (await IsAdmittedAsync(systems, caller, receiver)).ShouldBeTrue();
+        await Eventually.ShouldBeAsync(() => receiver.Peers.PeerCount == 3, "the node has heard all callers");
+
+        receiver.Peers.Connect(added.Id, added.Address);
+        leaderId = leader.Id;
+
+        await Eventually.ShouldBeAsync(
+            () => service.Peers.GetConnectionStatus(receiver.Id).IsRejected, "the service is disconnected, and notices its rejection");
+        leader.Warnings.Concat(added.Warnings).ShouldBeEmpty();
+
+        await receiver.System.Terminate();
+        await Eventually.ShouldBeAsync(() => !service.Peers.GetConnectionStatus(receiver.Id).IsRejected, "a stopped node rejects nobody");
+
+        async Task<TestMember> StartAsync(ulong id, Func<PeerOptions, PeerOptions>? change = null)
+        {
+            await _files.IssueAsync($"n{id}", "ca", $"subjectAltName=IP:127.0.0.{id}");
+            var settings = CreateSettings(_files.GetPath($"n{id}.pem"), _files.GetPath("ca.crt"));
+            return new(systems, id, change: change, host: $"127.0.0.{id}", akka: settings);
+        }
     }
 
     [SkippableTheory]

@@ -32,6 +32,8 @@ internal sealed class ServedNode(SimulatedCluster cluster, SimulatedNode node) :
 
     public bool IsReplayingAuth => _auth.IsReplaying(_view.State);
 
+    public bool MayHaveMissedAuth => _auth.MayHaveMissedEnable(_view.State, hasLeader: !_view.Core.Leader.IsNone);
+
     public string? Starting => _view.Starting;
 
     public WatchHub Watches { get; } = node.Watches;

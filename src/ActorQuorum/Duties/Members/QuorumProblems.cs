@@ -47,12 +47,13 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
         if (message is ConfigurationInUse or PeerLost) _nextCheck = context.Now;
     }
 
-    private bool IsSilent(MemberId member) => _node.Peers.GetConnectionStatus(member).IsConnected && !_node.Reaches(member);
+    private bool IsSilent(MemberId member) =>
+        _node.Peers.GetConnectionStatus(member) is { IsConnected: true } or { IsRejected: true } && !_node.Reaches(member);
 
     private string Describe(MemberInfo member) =>
         $"{(member.Name.Length > 0 ? member.Name : member.Id)} ({_node.Peers.GetDialledAddress(member.Id) ?? member.PeerAddress})";
 
-    /// <summary>Nobody tells a member that was removed while it was down. The others accept its connections, and never answer.</summary>
+    /// <summary>Nobody tells a member that was removed while it was down. The others are reachable, but never respond.</summary>
     private bool CheckRemoval(bool isLeaderless)
     {
         var isIgnored = isLeaderless && _node.View.Core.CanVote && _node.GetVoters().Count(IsSilent) >= _node.GetQuorumSize();

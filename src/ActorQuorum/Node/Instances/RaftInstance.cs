@@ -58,10 +58,12 @@ internal sealed partial class RaftInstance
     /// <summary>Completes when the actors have stopped. Faults if an actor or the disk failed.</summary>
     public Task Completion => _environment.Lifetime.Completion;
 
-    /// <summary>The users and roles that the node has applied.</summary>
+    /// <summary>The users and roles that the node admits.</summary>
     public AuthState Auth => _auth.GetState(Actors.View.State);
 
     public bool IsReplayingAuth => _auth.IsReplaying(Actors.View.State);
+
+    public bool MayHaveMissedAuth => _auth.MayHaveMissedEnable(Actors.View.State, hasLeader: !Actors.View.Core.Leader.IsNone);
 
     public bool HasEnded => _environment.Lifetime.HasEnded;
 
@@ -114,7 +116,7 @@ internal sealed partial class RaftInstance
             ReplicaView? view = null;
             environment = await RealEnvironment.StartAsync(
                 services, identity, storage, () => machine.Level, () => view is null ? default : auth.FindUsersEntry(view.State),
-                auth.HearLeader, cancellationToken).ConfigureAwait(false);
+                auth.HearMember, cancellationToken).ConfigureAwait(false);
             environment.StartOtherDisk = services.Builder.Machine?.StartDisk;
             if (environment.Frames is { } frames) await frames.StartAsync(cancellationToken).ConfigureAwait(false);
             var replica = new Replica(options, identity, storage, machine, environment.Peers, loggers.CreateLogger)

@@ -33,9 +33,12 @@ internal sealed class RealEnvironment : IAsyncDisposable
     public RealEnvironment(ActorSystem system, PeerOptions peers, TimeProvider time, ILoggerFactory loggers)
     {
         _system = system;
-        _peers = new(
-            system, peers with { AcceptsUnknownPeers = peers.AcceptsUnknownPeers ?? (() => _view?.MayNotKnowItsLeader == true) },
-            loggers.CreateLogger("ActorQuorum.Transport"));
+        peers = peers with
+        {
+            AcceptsUnknownPeers = peers.AcceptsUnknownPeers ?? (() => _view?.MayNotKnowItsLeader == true),
+            GetLeader = () => _view?.Core.Leader ?? MemberId.None,
+        };
+        _peers = new(system, peers, loggers.CreateLogger("ActorQuorum.Transport"));
         Actors = new(system, time, Lifetime, StartDisk) { GetDispatcher = AkkaSettings.GetDispatcher };
     }
 
@@ -72,7 +75,7 @@ internal sealed class RealEnvironment : IAsyncDisposable
     /// <exception cref="IOException">The peer port is in use.</exception>
     public static async Task<RealEnvironment> StartAsync(
         LastingServices services, ClusterIdentity identity, LiveStorage storage, Func<int> clusterLevel, Func<LogPosition> findUsersEntry,
-        Action<LogPosition> hearLeader, CancellationToken cancellationToken)
+        Action<LogPosition, bool> hearMember, CancellationToken cancellationToken)
     {
         var options = services.Options;
         var (addresses, stored) = (new AdvertisedAddresses(identity.Self, identity.Members), storage.Durable.LatestMembership());
@@ -98,7 +101,7 @@ internal sealed class RealEnvironment : IAsyncDisposable
             DialAddresses = options.PeerDialAddresses,
             ClusterLevel = clusterLevel,
             FindUsersEntry = findUsersEntry,
-            HearLeader = hearLeader,
+            HearMember = hearMember,
             TakesBackups = options.Backup.Directory is not null,
             UnknownPeerLimit = Membership.MaxMembers,
             FrameSizeBytes = options.Limits.FrameSizeBytes,

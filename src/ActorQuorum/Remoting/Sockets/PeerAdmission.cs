@@ -13,15 +13,22 @@ namespace ActorQuorum.Remoting.Sockets;
 /// </summary>
 /// <remarks>
 /// A node cannot know the host of a member that was added or moved while the node was down. So while its list of members may be outdated,
-/// it also admits a certificate that is valid for the host that the caller advertises, if that host exists.
+/// it also admits a certificate that is valid for the host that the caller advertises, if that host exists. That admission is provisional:
+/// once the node has a leader, it closes the connection unless the caller is that leader or has turned out to be a member.
 /// </remarks>
 internal sealed class PeerAdmission : IExtension
 {
+    private const string NotForMember = "its certificate is not valid for the host of a member's peer address";
+
+    private static readonly TimeSpan s_checkPeriod = TimeSpan.FromSeconds(1);
+
     /// <summary>A live view of the other members' hosts, which any thread can enumerate.</summary>
     public IEnumerable<string> MemberHosts { get; set; } = [];
 
     /// <summary>Returns whether a host that is not in <see cref="MemberHosts"/> may connect now.</summary>
     public Func<bool> AdmitsUnknownHosts { get; set; } = static () => true;
+
+    public Func<string?> GetLeaderHost { get; set; } = static () => null;
 
     public static PeerAdmission Get(ActorSystem system) => system.WithExtension<PeerAdmission, Provider>();
 
@@ -34,8 +41,7 @@ internal sealed class PeerAdmission : IExtension
     public async Task<string?> CheckAsync(
         X509Certificate2 certificate, string advertisedHost, X509Certificate2 own, string ownHost, CancellationToken cancellationToken)
     {
-        const string NotForMember = "its certificate is not valid for the host of a member's peer address";
-        if (MemberHosts.Append(ownHost).Any(host => certificate.IsValidFor(host))) return null;
+        if (IsForMember(certificate, ownHost) || IsForLeader(certificate)) return null;
 
         // A common name is usually a user's name, unless this cluster's certificates name their hosts that way.
         if (!certificate.IsValidFor(advertisedHost, allowsCommonName: !own.ListsHosts())) return NotForMember;
@@ -51,6 +57,21 @@ internal sealed class PeerAdmission : IExtension
             return $"{NotForMember}, and the caller's host does not resolve";
         }
     }
+
+    /// <summary>Closes a provisionally admitted connection when the reason for its admission ends.</summary>
+    public async Task SuperviseAsync(SocketAssociation connection, X509Certificate2 certificate, string ownHost)
+    {
+        while (!connection.Closed.IsCompleted && !IsForMember(certificate, ownHost))
+        {
+            if (!AdmitsUnknownHosts() && !IsForLeader(certificate)) connection.Fail("provisional", NotForMember);
+            await connection.Closed.WaitAsync(s_checkPeriod).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private bool IsForMember(X509Certificate2 certificate, string ownHost) =>
+        MemberHosts.Append(ownHost).Any(host => certificate.IsValidFor(host));
+
+    private bool IsForLeader(X509Certificate2 certificate) => GetLeaderHost() is { } host && certificate.IsValidFor(host);
 
     private sealed class Provider : ExtensionIdProvider<PeerAdmission>
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using ActorQuorum.Platform.Certificates;
 using Akka.Actor;
@@ -7,6 +8,7 @@ namespace ActorQuorum.Remoting.Sockets;
 /// <summary>Shows the open sockets of an actor system and their send queues. Akka.Remote gives no access to its transports.</summary>
 internal sealed class SendQueues : IExtension
 {
+    private readonly ConcurrentDictionary<(string? Host, int? Port), bool> _rejecting = new();
     private volatile IEnumerable<SocketAssociation> _open = [];
 
     /// <summary>The certificates of these sockets. Null without TLS.</summary>
@@ -28,6 +30,15 @@ internal sealed class SendQueues : IExtension
     /// <summary>Returns the address that a connected member's name resolved to, or null.</summary>
     public IPAddress? FindResolved(Address peer) =>
         Find(peer).Select(association => association.Resolved).OfType<IPAddress>().FirstOrDefault();
+
+    /// <inheritdoc cref="PeerConnection.IsRejected"/>
+    public bool IsRejectedBy(Address peer) => _rejecting.ContainsKey((peer.Host, peer.Port));
+
+    public void SetRejected(Address peer, bool isRejected)
+    {
+        if (isRejected) _rejecting[(peer.Host, peer.Port)] = true;
+        else _rejecting.TryRemove((peer.Host, peer.Port), out _);
+    }
 
     private IEnumerable<SocketAssociation> Find(Address peer) =>
         _open.Where(association => association.RemoteAddress.Host == peer.Host && association.RemoteAddress.Port == peer.Port);

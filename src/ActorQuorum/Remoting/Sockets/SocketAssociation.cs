@@ -49,6 +49,9 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
 
     public LinkProgress Progress { get; }
 
+    /// <summary>Whether a frame has arrived.</summary>
+    public bool HasReceived { get; set; }
+
     public Task Closed => _closed.Task;
 
     public PeerQueue Queue

@@ -17,7 +17,6 @@ internal sealed class SocketReader(
     private static readonly InboundPayload s_heartbeat = new(ByteString.CopyFrom(LinkProgress.Heartbeat.Span));
 
     private long _reportedAt;
-    private bool _hasDelivered;
 
     /// <summary>Returns when the peer has closed the connection.</summary>
     public Task RunAsync() => PollingThread.IsInUse
@@ -61,9 +60,9 @@ internal sealed class SocketReader(
             {
                 var frame = FrameBuffer.Split(ref frames);
                 if (frame.Span.SequenceEqual(LinkProgress.Receipt.Span)) connection.Progress.RecordReceipt();
-                if (!_hasDelivered || !transport.Lanes.TryDeliver(frame))
+                if (!connection.HasReceived || !transport.Lanes.TryDeliver(frame))
                     listener.Notify(new InboundPayload(ByteString.CopyFrom(frame.Span)));
-                _hasDelivered = true;
+                connection.HasReceived = true;
             }
         }
         finally
@@ -76,7 +75,7 @@ internal sealed class SocketReader(
     private void ReportLife()
     {
         var now = transport.Time.GetTimestamp();
-        if (!_hasDelivered || transport.Time.GetElapsedTime(_reportedAt, now) < transport.LifeReportPeriod) return;
+        if (!connection.HasReceived || transport.Time.GetElapsedTime(_reportedAt, now) < transport.LifeReportPeriod) return;
         _reportedAt = now;
         listener.Notify(s_heartbeat);
     }

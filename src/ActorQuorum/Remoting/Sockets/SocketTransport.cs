@@ -241,17 +241,20 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
                 throw new IOException("it disconnected before sending a message");
             }
 
-            if (stream is SslStream secured)
+            var certificate = stream is SslStream secured ? (X509Certificate2)secured.RemoteCertificate! : null;
+            if (certificate is not null)
             {
                 var rejection = await PeerAdmission.Get(System).CheckAsync(
-                    (X509Certificate2)secured.RemoteCertificate!, RemoteFrame.ReadAdvertisedHost(received.FirstFrame),
+                    certificate, RemoteFrame.ReadAdvertisedHost(received.FirstFrame),
                     _tls!.Loaded.Certificate.TargetCertificate, Options.Host, handshake.Token).ConfigureAwait(false);
                 verdict = verdict with { Refusal = rejection };
                 if (rejection is not null) throw new IOException(rejection);
             }
 
             network.IsEstablished = true;
-            listener.Notify(new InboundAssociation(Open(stream, received, remote, verdict.Chain)));
+            var association = Open(stream, received, remote, verdict.Chain);
+            listener.Notify(new InboundAssociation(association));
+            if (certificate is not null) _ = PeerAdmission.Get(System).SuperviseAsync(association, certificate, Options.Host);
             _dialer.ResetBackoff();
         }
 #pragma warning disable CA1031 // Bad input from an unknown peer must affect only its own connection.

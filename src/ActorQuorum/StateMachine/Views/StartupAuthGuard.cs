@@ -9,14 +9,19 @@ using Google.Protobuf;
 namespace ActorQuorum.StateMachine.Views;
 
 /// <summary>
-/// Keeps authentication enforced while a started node replays its log, or catches up. Its state may predate the command that enabled
-/// authentication, so no client is admitted until the node has applied that command. It learns of it from its own log, or from its leader.
+/// Decides whom a node admits while its applied state is outdated. A node restarts from its snapshot, and applies the rest of its log only
+/// under a leader. Until then, it allows only what both the applied state and the log allow. It admits nobody while it has yet to apply
+/// a command that enables or disables authentication, or the last change to the users that its first leader has reported.
 /// </summary>
 internal sealed class StartupAuthGuard
 {
     private readonly LogPosition _switchedAt;
     private readonly LogPosition _changedAt;
+    private readonly List<(LogPosition Entry, AuthChange Change)> _changes = [];
+    private readonly bool _logAddsUser;
     private volatile StrongBox<LogPosition>? _leaderEntry;
+    private volatile StrongBox<LogPosition> _memberEntry = new();
+    private volatile AppliedUsers? _restricted;
     private volatile AppliedUsers? _applied;
 
     /// <param name="entries">The log after the snapshot.</param>
@@ -26,6 +31,8 @@ internal sealed class StartupAuthGuard
         {
             if (ReadChange(entry) is not { } change) continue;
             _changedAt = new(entry.Index, entry.Term);
+            _changes.Add((_changedAt, change));
+            _logAddsUser |= change.Kind == AuthChange.Types.Kind.AddUser;
             if (change.Kind is AuthChange.Types.Kind.Enable or AuthChange.Types.Kind.Disable) _switchedAt = _changedAt;
         }
     }
@@ -33,15 +40,37 @@ internal sealed class StartupAuthGuard
     private LogPosition LeaderEntry => _leaderEntry?.Value ?? default;
 
     /// <summary>Returns <see cref="AuthState.Locked"/> until the node knows whom to admit.</summary>
-    public AuthState GetState(PublishedState state) =>
-        IsPending(_switchedAt, state) || IsPending(LeaderEntry, state) ? AuthState.Locked : state.View.Auth;
+    public AuthState GetState(PublishedState state)
+    {
+        if (IsLocked(state)) return AuthState.Locked;
+        var users = state.View.Auth;
+        if (!users.IsEnabled || !IsPending(_changedAt, state)) return users;
+
+        var position = new LogPosition(state.AppliedIndex, state.AppliedTerm);
+        if (_restricted is { } cached && cached.Entry == position) return cached.Users;
+        foreach (var (entry, change) in _changes)
+            if (IsPending(entry, state)) users = users.Restrict(change);
+        _restricted = new(users, position);
+        return users;
+    }
+
+    /// <summary>
+    /// Whether authentication is disabled in the applied state, but may be enabled in the cluster: either another member has said so, or
+    /// the cluster has users and the node has no leader to tell it. This is never true in a cluster that has never had a user.
+    /// </summary>
+    public bool MayHaveMissedEnable(PublishedState state, bool hasLeader)
+    {
+        if (state.View.Auth.IsEnabled) return false;
+        if (IsPending(_memberEntry.Value, state)) return true;
+        return !hasLeader && (!state.View.Auth.Users.IsEmpty || (_logAddsUser && IsPending(_changedAt, state)));
+    }
 
     public bool IsReplaying(PublishedState state) => IsPending(_changedAt, state) || IsPending(LeaderEntry, state);
 
     /// <summary>Returns an entry at or after the last change to the users. Without authentication, its index is zero.</summary>
     public LogPosition FindUsersEntry(PublishedState state)
     {
-        if (!GetState(state).IsEnabled) return default;
+        if (!IsLocked(state) && !state.View.Auth.IsEnabled) return default;
         if (IsPending(LeaderEntry, state)) return LeaderEntry;
         if (IsPending(_changedAt, state)) return _changedAt;
 
@@ -52,6 +81,16 @@ internal sealed class StartupAuthGuard
 
     /// <summary>Takes a leader's <see cref="FindUsersEntry"/>. Only the first counts, or each later change would lock the node.</summary>
     public void HearLeader(LogPosition usersEntry) => _leaderEntry ??= new(usersEntry);
+
+    /// <summary>Takes the <see cref="FindUsersEntry"/> of any member. Each message repeats it, so a lost race does no harm.</summary>
+    public void HearMember(LogPosition usersEntry, bool isLeader)
+    {
+        if (isLeader) HearLeader(usersEntry);
+        var known = _memberEntry.Value;
+        if ((usersEntry.Term, usersEntry.Index).CompareTo((known.Term, known.Index)) > 0) _memberEntry = new(usersEntry);
+    }
+
+    private bool IsLocked(PublishedState state) => IsPending(_switchedAt, state) || IsPending(LeaderEntry, state);
 
     /// <summary>Terms never fall along the log. So if an earlier entry has a higher term, a new leader has replaced the command.</summary>
     private static bool IsPending(LogPosition command, PublishedState state) =>
