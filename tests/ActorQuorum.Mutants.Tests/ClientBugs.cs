@@ -54,8 +54,8 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("try joins the queue", "FreeLocksAreTaken", 1, new(Locks + "ImmediateJoin.cs", "var race = 0", "var race = MaxRaces")),
         Bug("short wait ends behind a candidate that is leaving", "FreeLocksAreTaken", 6,
             new(Locks + "Candidate.cs", "CreatedAt(all.Key, CreateRevision - 1)", "CreatedAt(all.Key, CreateRevision)")),
-        Bug("client follows any cluster during an outage", "ClientsStayWithTheirCluster", 1,
-            new(Client + "Calls/HomeCluster.cs", "(isRecovery || isLarger) ? s_longOutage : null", "isRecovery ? s_longOutage : s_trial")),
+        Bug("client follows any cluster during an outage", "ClientsStayWithTheirCluster", 6,
+            new(Client + "Calls/HomeCluster.cs", "!hasRunBeside ? s_longOutage : null", "!hasRunBeside ? s_longOutage : s_trial")),
         Bug("node accepts the calls for its twin", "WritesHappenOnce", 6,
             new("src/ActorQuorum.Services/Calls/ClusterRequirement.cs", "wanted.Founding != core.Founding", "wanted.Founding == 0")),
     ];

@@ -148,6 +148,10 @@ internal sealed class Endpoint : IDisposable
     public static AsyncUnaryCall<MemberListResponse> AskForCluster(Endpoint node, CallOptions options) =>
         node.Calls.AsyncUnaryCall(EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest());
 
+    /// <summary>A linearizable list of members needs a quorum, but no login.</summary>
+    public static AsyncUnaryCall<MemberListResponse> AskForQuorum(Endpoint node, CallOptions options) => node.Calls.AsyncUnaryCall(
+        EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest { Linearizable = true });
+
     /// <summary>Returns the refusal that a node would have sent if it checked the client's mark.</summary>
     public static RpcException OtherCluster() => new(new(StatusCode.Unavailable, EtcdErrors.OtherCluster));
 

@@ -5,18 +5,18 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Client.Calls;
 
 /// <summary>
-/// Decides which cluster a client belongs to (docs/reference/client-failover.md). The answers of its addresses go in,
-/// and it does no I/O. The sessions of one host, or of one command, share it.
+/// The cluster that a client uses. It takes the results of surveys, and does no I/O. The sessions of one host, or of one command, share it.
 /// </summary>
 /// <remarks>
-/// A cluster that is down looks like one that is gone. So the client moves only to a cluster that looks like a replacement, and it waits
-/// longer if the evidence is weaker.
+/// A new client takes the result of <see cref="SeenCluster.Choose"/>. A running client takes that result only when its own cluster is gone,
+/// and the chosen cluster has taken over its addresses or was restored during the outage. The client waits before it switches, because a
+/// cluster that is restarting looks like one that is gone.
 /// </remarks>
 #pragma warning disable CA1001 // The token source holds only memory.
 internal sealed class HomeCluster
 #pragma warning restore CA1001
 {
-    private const int MaxStrangers = 64;
+    private const int MaxRemembered = 64;
 
     /// <summary>A successor must answer alone for this long, because a balancer can still have nodes of the home cluster.</summary>
     private static readonly TimeSpan s_trial = TimeSpan.FromSeconds(2);
@@ -29,13 +29,15 @@ internal sealed class HomeCluster
 
     private readonly Lock _gate = new();
 
-    /// <summary>When each other cluster was first seen.</summary>
-    private readonly Dictionary<ClusterMark, long> _strangers = [];
+    /// <summary>When each cluster was first seen.</summary>
+    private readonly Dictionary<ClusterMark, long> _firstSeenAt = [];
     private CancellationTokenSource _ended = new();
     private volatile ClusterStay _stay;
     private volatile SeenCluster? _current;
     private volatile string? _header;
-    private (ClusterMark Mark, long Since)? _trial;
+    private volatile string[]? _configured;
+    private volatile bool _lacksQuorum;
+    private long _trialSince;
     private long _missingSince;
     private long _servedAt;
 
@@ -57,9 +59,14 @@ internal sealed class HomeCluster
     {
         get
         {
-            lock (_gate) return _trial is not null;
+            lock (_gate) return _trialSince != 0;
         }
     }
+
+    /// <summary>Whether the settings have changed to addresses at which the cluster has never responded.</summary>
+    public bool IsUnlisted { get; private set; }
+
+    public SettingsMismatch Mismatch { get; } = new();
 
     /// <summary>Checks the id in an answer. Earlier releases and etcd do not refuse the calls for another cluster.</summary>
     public bool IsStranger(ulong? clusterId) => clusterId > 0 && _current is { Mark.Id: > 0 } home && clusterId != home.Mark.Id;
@@ -67,53 +74,56 @@ internal sealed class HomeCluster
     /// <summary>Records an answer of the cluster. If <paramref name="hasQuorum"/> is set, the answer needed a leader.</summary>
     public void OnAnswered(bool hasQuorum)
     {
-        Volatile.Write(ref _missingSince, 0);
+        if (hasQuorum || !_lacksQuorum) Volatile.Write(ref _missingSince, 0);
         if (hasQuorum) Volatile.Write(ref _servedAt, Scheduler.Time.GetTimestamp());
     }
 
     public void OnOutage() => Interlocked.CompareExchange(ref _missingSince, Scheduler.Time.GetTimestamp(), 0);
 
     /// <summary>
-    /// Returns the addresses that the client still needs beside a new list, because its cluster has answered at none of that list. A typing
-    /// error then cuts nobody off, and the holders of a lock do not move to another cluster one by one.
+    /// Takes the addresses in the settings, and returns the former addresses to keep until the cluster responds at a new one. A typing
+    /// error then disconnects nobody, and the contenders for a lock do not move to another cluster one by one.
     /// </summary>
-    public string[] FindNeeded(IEnumerable<string> listed)
+    public string[] OnConfigured(string[] addresses)
     {
-        if (_current is not { IsBlank: false } home || home.Addresses.Intersect(listed).Any()) return [];
-        var missingSince = Volatile.Read(ref _missingSince);
-        var isMissing = missingSince != 0 && Scheduler.Time.GetElapsedTime(missingSince) >= s_trial;
-        lock (_gate) return isMissing && _strangers.Count > 0 ? [] : [.. home.Addresses];
+        string[] kept = _current is { IsBlank: false } home && !home.Addresses.Intersect(addresses).Any() ? home.Addresses : [];
+        _configured = addresses;
+        IsUnlisted = kept.Length > 0;
+        return kept;
     }
 
-    /// <summary>Takes the result of <see cref="SeenCluster.Group"/>, and returns the cluster to move to, or null.</summary>
+    /// <summary>Takes the clusters that responded at <paramref name="addresses"/>, and returns the cluster to move to, or null.</summary>
     public SeenCluster? OnSurveyed(List<SeenCluster> seen, string[] addresses)
     {
         lock (_gate)
         {
-            var trial = _trial;
-            _trial = null;
-            var isChosen = _current is { IsBlank: false };
-            if (isChosen) seen = seen.FindAll(cluster => !cluster.IsBlank);
-            if ((isChosen ? _current : ChooseFirst(seen, addresses.Length)) is not { } home) return null;
-            var now = Scheduler.Time.GetTimestamp();
-            if (_strangers.Count >= MaxStrangers) _strangers.Clear();
-            foreach (var cluster in seen.Where(cluster => !cluster.Mark.Fits(home.Mark))) _strangers.TryAdd(cluster.Mark, now);
+            var isNew = _current is not { IsBlank: false };
+            if (!isNew) seen = seen.FindAll(cluster => !cluster.IsBlank);
+            var configured = _configured ?? addresses;
+            var chosen = SeenCluster.Choose(seen, configured);
+            if ((isNew ? chosen : _current) is not { } home) return null;
 
-            string[] known = [.. home.Addresses.Intersect(addresses)];
-            if (seen.Find(cluster => cluster.Mark.Fits(home.Mark)) is { } own)
+            var own = seen.Find(cluster => cluster.Mark.Fits(home.Mark));
+            var other = chosen?.Mark.Fits(home.Mark) == false ? chosen : null;
+            if (_firstSeenAt.Count >= MaxRemembered) _firstSeenAt.Clear();
+            foreach (var cluster in seen) _firstSeenAt.TryAdd(cluster.Mark, Scheduler.Time.GetTimestamp());
+            if (own is { IsServing: true }) OnAnswered(hasQuorum: true);
+            _lacksQuorum = own is { LacksQuorum: true };
+            var trialSince = Interlocked.Exchange(ref _trialSince, 0);
+
+            // A client that started during an outage may have found nothing but a member that lost its disk.
+            if (other is not null && other.HasMostOf(addresses.Length) && home.IsLostMemberOf(other)) return other;
+            if (own is not null && (other is null || !own.LacksQuorum))
             {
-                var hasWholeMark = own.Mark.Founding != 0 || home.Mark.Founding == 0;
-                Adopt((hasWholeMark ? own : home) with { Addresses = [.. known.Union(own.Addresses)] });
-                return seen.Find(cluster => cluster != own && cluster.HasMostOf(addresses.Length) && IsLostMember(home, cluster));
+                Adopt(home.UpdateFrom(own, addresses));
+                Mismatch.Update(home, other);
+                return null;
             }
 
-            var missingSince = Interlocked.CompareExchange(ref _missingSince, now, 0);
-            var missingFor = missingSince == 0 ? TimeSpan.Zero : Scheduler.Time.GetElapsedTime(missingSince);
-            if (ChooseFirst(seen, addresses.Length) is not { } next) return null;
-            if (GetPatience(home, next, known, addresses.Length) is not { } patience || missingFor < patience - s_trial) return null;
-            var triedSince = trial?.Mark == next.Mark ? trial.Value.Since : now;
-            if (missingFor >= patience && Scheduler.Time.GetElapsedTime(triedSince) >= s_trial) return next;
-            _trial = (next.Mark, triedSince);
+            OnOutage();
+            if (other is null || GetRequiredOutage(home, other, configured) is not { } outage) return null;
+            if (GetElapsed(_missingSince) >= outage && GetElapsed(trialSince) >= s_trial) return other;
+            if (GetElapsed(_missingSince) >= outage - s_trial) _trialSince = trialSince == 0 ? Scheduler.Time.GetTimestamp() : trialSince;
             return null;
         }
     }
@@ -126,8 +136,9 @@ internal sealed class HomeCluster
             if (stay.HasEnded) return;
             _ = _ended.SignalAsync();
             _ended = new();
-            _strangers.Clear();
+            _firstSeenAt.Clear();
             Adopt(next);
+            Mismatch.Update(next, chosen: null);
             _stay = new(Task.Delay(s_settling, Scheduler.Time), _ended.Token);
         }
     }
@@ -146,32 +157,20 @@ internal sealed class HomeCluster
         }
     }
 
-    private static SeenCluster? ChooseFirst(List<SeenCluster> seen, int addresses) =>
-        seen.Count > 0 && (seen[0].HasMostOf(addresses) || seen.Skip(1).All(seen[0].Outweighs)) ? seen[0] : null;
+    private static TimeSpan GetElapsed(long since) => since == 0 ? TimeSpan.Zero : Scheduler.Time.GetElapsedTime(since);
 
-    /// <summary>A client that started during an outage can have found only a member that has founded a cluster by accident.</summary>
-    private static bool IsLostMember(SeenCluster home, SeenCluster other) =>
-        home is { IsRestored: false, Members: [var only] } && other.Members.Length > 1 && other.Members.Contains(only);
-
-    /// <summary>Returns for how long the home cluster must be missing, or null if the other one is no replacement.</summary>
-    private TimeSpan? GetPatience(SeenCluster home, SeenCluster next, string[] known, int addresses)
+    /// <summary>Returns for how long the home cluster must be gone, or null if <paramref name="next"/> does not replace it.</summary>
+    private TimeSpan? GetRequiredOutage(SeenCluster home, SeenCluster next, string[] configured)
     {
-        var takesItsPlace = known.Length == 0
-            ? next.HasMostOf(addresses)
-            : 2 * next.Addresses.Intersect(known).Count() > Math.Min(known.Length, home.Members.Length)
-                && 2 * next.Members.Length > home.Members.Length;
-        var hasRunBeside = Volatile.Read(ref _servedAt) > _strangers[next.Mark];
-        if (takesItsPlace) return hasRunBeside ? s_longOutage : s_trial;
-
-        var isRecovery = next.IsRestored && next.Term > home.Term;
-        var isLarger = next.HasMostOf(addresses) && next.Members.Length > home.Members.Length;
-        return !hasRunBeside && (isRecovery || isLarger) ? s_longOutage : null;
+        var hasRunBeside = Volatile.Read(ref _servedAt) >= _firstSeenAt[next.Mark];
+        if (next.HasTakenOver(home, configured)) return hasRunBeside ? s_longOutage : s_trial;
+        return next.IsRestoredAfter(home) && !hasRunBeside ? s_longOutage : null;
     }
 
     private void Adopt(SeenCluster cluster)
     {
         _header = cluster.Mark.ToString();
         _current = cluster;
-        OnAnswered(hasQuorum: false);
+        Volatile.Write(ref _missingSince, 0);
     }
 }

@@ -10,6 +10,12 @@ internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[]
 
     private const int MinLevelForProgress = 10;
 
+    /// <summary>Whether a linearizable read has succeeded, or null. A survey checks only a cluster that may have been replaced.</summary>
+    public bool? IsServing { get; init; }
+
+    /// <summary>If most of the members respond, a failed read may mean no more than an election.</summary>
+    public bool LacksQuorum => IsServing == false && !HasMostOf(Members.Length);
+
     public bool IsRestored => Term >= SkippedTerms;
 
     /// <summary>Whether the node is empty, and still waits for its cluster. It knows only its own settings.</summary>
@@ -17,6 +23,8 @@ internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[]
 
     /// <summary>Whether all nodes are known to report a stream's progress only after they have sent its events.</summary>
     public bool ReportsProgress => FeatureLevel >= MinLevelForProgress;
+
+    private (int Addresses, int Members) Rank => (Addresses.Length, Members.Length);
 
     public static SeenCluster From(string address, MemberListResponse list) => new(
         new(list.Header?.ClusterId ?? 0, list.Founding), [address], [.. list.Members.Select(member => member.ID)],
@@ -35,15 +43,55 @@ internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[]
             else clusters[place] = clusters[place] with { Addresses = [.. clusters[place].Addresses, .. answer.Addresses] };
         }
 
-        return [.. clusters.OrderByDescending(cluster => cluster.Addresses.Length).ThenByDescending(cluster => cluster.Members.Length)];
+        return [.. clusters.OrderByDescending(cluster => cluster.Rank)];
+    }
+
+    /// <summary>
+    /// Returns the cluster for a new client: the one at the most <paramref name="addresses"/>, and among those the one with the most
+    /// members. If that cluster has no quorum, a cluster that was recovered from it takes its place. A tie returns null.
+    /// </summary>
+    public static SeenCluster? Choose(List<SeenCluster> seen, string[] addresses)
+    {
+        var ranked = seen.Select(cluster => cluster with { Addresses = [.. cluster.Addresses.Intersect(addresses)] })
+            .Where(cluster => cluster.Addresses.Length > 0).OrderByDescending(cluster => cluster.Rank).ToList();
+        var winners = ranked.Where(cluster => cluster.Rank == ranked[0].Rank)
+            .Select(cluster => cluster.LacksQuorum ? cluster.FindRecovery(ranked) ?? cluster : cluster).Distinct().ToList();
+        return winners is [var winner] ? winner : null;
     }
 
     public bool HasMostOf(int addresses) => 2 * Addresses.Length > addresses;
 
-    /// <summary>Whether this cluster has more addresses or more members than the other one, and fewer of neither.</summary>
-    public bool Outweighs(SeenCluster other) =>
-        Addresses.Length >= other.Addresses.Length && Members.Length >= other.Members.Length
-        && Addresses.Length + Members.Length > other.Addresses.Length + other.Members.Length;
+    public bool IsRestoredAfter(SeenCluster other) => IsRestored && Term > other.Term;
+
+    /// <summary>
+    /// Returns the latest cluster that was recovered or restored on a member of this one. A restore drill under another name is not such a
+    /// cluster, and neither is a node that was removed after a solo.
+    /// </summary>
+    public SeenCluster? FindRecovery(List<SeenCluster> seen) =>
+        seen.Where(other => other.IsRestoredAfter(this) && other.Members.Intersect(Members).Any()).MaxBy(other => other.Term);
+
+    /// <summary>Whether this is a member of <paramref name="other"/> that lost its disk and bootstrapped alone.</summary>
+    public bool IsLostMemberOf(SeenCluster other) =>
+        !IsRestored && Members is [var only] && other.Members.Length > 1 && other.Members.Contains(only);
+
+    /// <summary>
+    /// Whether this cluster responds at most of the addresses of <paramref name="old"/>, or at most of a list that replaced them. The
+    /// members count too, because a single stray node can be all that responds behind a load balancer.
+    /// </summary>
+    public bool HasTakenOver(SeenCluster old, string[] configured)
+    {
+        string[] former = [.. old.Addresses.Intersect(configured)];
+        if (former.Length == 0) return HasMostOf(configured.Length);
+        return 2 * Addresses.Intersect(former).Count() > Math.Min(former.Length, old.Members.Length)
+            && 2 * Members.Length > old.Members.Length;
+    }
+
+    /// <summary>Takes a newer description of the same cluster, but keeps a complete mark and the addresses that are still in use.</summary>
+    public SeenCluster UpdateFrom(SeenCluster newer, string[] inUse)
+    {
+        var description = newer.Mark.Founding != 0 || Mark.Founding == 0 ? newer : this;
+        return description with { Addresses = [.. Addresses.Intersect(inUse).Union(newer.Addresses)] };
+    }
 
     public override string ToString() => $"cluster {Mark} at {string.Join(',', Addresses)}";
 }

@@ -69,7 +69,8 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
 
         // A new cluster raises its feature level after its first election.
         var isNew = cluster.IsBlank || (cluster.Mark.Founding != 0 && !cluster.ReportsProgress);
-        StartAfter(isNew || !cluster.HasMostOf(session.Endpoints.Count) ? s_periodInDoubt : s_period);
+        var isInDoubt = isNew || home.IsUnlisted || home.Mismatch.Warning is not null || !cluster.HasMostOf(session.Endpoints.Count);
+        StartAfter(isInDoubt ? s_periodInDoubt : s_period);
     }
 
     /// <summary>Called when a node of another cluster has answered. Returns the text for the error.</summary>
@@ -87,16 +88,24 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
         if (home.Current is not null) StartAfter(TimeSpan.Zero);
     }
 
-    private static async Task<SeenCluster?> AskAsync(Endpoint endpoint, TimeSpan timeout)
+    private static async Task<SeenCluster?> AskAsync(
+        Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<MemberListResponse>> question, TimeSpan timeout)
     {
         try
         {
-            return SeenCluster.From(endpoint.Address, await endpoint.CallAsync(Endpoint.AskForCluster, timeout).AnyContext());
+            return SeenCluster.From(endpoint.Address, await endpoint.CallAsync(question, timeout).AnyContext());
         }
         catch (Exception e) when (e is CallFailedException or ObjectDisposedException)
         {
             return null;
         }
+    }
+
+    private async Task<bool> IsServingAsync(SeenCluster cluster, TimeSpan timeout)
+    {
+        var checks = session.Endpoints.Where(endpoint => cluster.Addresses.Contains(endpoint.Address))
+            .Select(endpoint => AskAsync(endpoint, Endpoint.AskForQuorum, timeout));
+        return (await Task.WhenAll(checks).AnyContext()).Any(response => response is not null);
     }
 
     private async Task<SeenCluster?> TryAskAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
@@ -148,14 +157,28 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
         }
 
         Volatile.Write(ref _endedAt, Scheduler.Time.GetTimestamp());
+        home.Mismatch.Report();
     }
 
     private async Task SurveyAsync(SeenCluster? first, TimeSpan timeout)
     {
         var stay = home.Stay;
         var endpoints = session.Endpoints;
+        var seen = await FindClustersAsync(endpoints, first, timeout).AnyContext();
+        if (stay.HasEnded) return;
+        _seen = string.Join(" and ", seen);
+        if (home.OnSurveyed(seen, [.. endpoints.Select(endpoint => endpoint.Address)]) is not { } successor) return;
+        _obstacle = home.HasLogin
+            ? await TryLogInAsync(endpoints.First(endpoint => endpoint.Address == successor.Addresses[0]), successor.Mark).AnyContext()
+            : null;
+        if (_obstacle is null) home.MoveTo(successor, stay);
+    }
+
+    private async Task<List<SeenCluster>> FindClustersAsync(IReadOnlyList<Endpoint> endpoints, SeenCluster? first, TimeSpan timeout)
+    {
         List<SeenCluster> answers = first is null ? [] : [first];
-        var open = endpoints.Where(next => next.Address != first?.Addresses[0]).Select(next => AskAsync(next, timeout)).ToList();
+        var open = endpoints.Where(next => next.Address != first?.Addresses[0])
+            .Select(next => AskAsync(next, Endpoint.AskForCluster, timeout)).ToList();
         while (open.Count > 0 && !IsChoiceClear(answers, endpoints.Count))
         {
             var asked = await Task.WhenAny(open).AnyContext();
@@ -163,14 +186,23 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
             if (await asked.AnyContext() is { } answer) answers.Add(answer);
         }
 
-        if (stay.HasEnded) return;
+        // Most of the addresses can be a minority of the members, while the recovered cluster is at one of the remaining addresses.
         var seen = SeenCluster.Group(answers);
-        _seen = string.Join(" and ", seen);
-        if (home.OnSurveyed(seen, [.. endpoints.Select(endpoint => endpoint.Address)]) is not { } successor) return;
-        _obstacle = home.HasLogin
-            ? await TryLogInAsync(endpoints.First(endpoint => endpoint.Address == successor.Addresses[0]), successor.Mark).AnyContext()
-            : null;
-        if (_obstacle is null) home.MoveTo(successor, stay);
+        if (open.Count > 0 && !seen[0].HasMostOf(seen[0].Members.Length))
+        {
+            var remaining = Task.WhenAll(open);
+            var isServing = IsServingAsync(seen[0], timeout);
+            if (await Task.WhenAny(isServing, remaining).AnyContext() == remaining || !await isServing.AnyContext())
+                seen = SeenCluster.Group([.. answers, .. (await remaining.AnyContext()).OfType<SeenCluster>()]);
+        }
+
+        return [.. await Task.WhenAll(seen.Select(CheckQuorumAsync)).AnyContext()];
+
+        async Task<SeenCluster> CheckQuorumAsync(SeenCluster cluster)
+        {
+            var mayBeReplaced = cluster.FindRecovery(seen) is not null || (home.IsUnlisted && seen.Count > 1);
+            return mayBeReplaced ? cluster with { IsServing = await IsServingAsync(cluster, timeout).AnyContext() } : cluster;
+        }
     }
 
     /// <summary>Calls wait until the client has a whole mark, and a node that hangs must not delay them.</summary>

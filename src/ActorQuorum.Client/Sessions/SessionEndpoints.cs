@@ -29,7 +29,7 @@ internal sealed class SessionEndpoints(IReadOnlyList<Endpoint> first, EndpointSo
         if (Interlocked.CompareExchange(ref _readAt, Scheduler.Time.GetTimestamp(), readAt) != readAt) return;
         var addresses = source.Read()?.Endpoints.SelectMany(EndpointAddress.Split).Select(EndpointAddress.Parse).Distinct().ToList();
         if (addresses is null or [] || addresses.Contains(null)) return;
-        addresses.AddRange(home.FindNeeded(addresses.OfType<string>()).Order(StringComparer.Ordinal));
+        addresses.AddRange(home.OnConfigured([.. addresses.OfType<string>()]).Order(StringComparer.Ordinal));
         lock (_gate)
         {
             var old = _all;

@@ -4,7 +4,10 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.GenericHost;
 
-/// <summary>Passes while the host's node or client can read from a quorum. It is degraded while settings are refused.</summary>
+/// <summary>
+/// Passes while the host's node or client can read from a quorum. It is degraded while live settings are rejected, or while the client's
+/// endpoints lead to another cluster than the one that it uses.
+/// </summary>
 internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider services) : IHealthCheck
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3);
@@ -12,7 +15,9 @@ internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider servi
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         var result = await CheckQuorumAsync(context, cancellationToken).ConfigureAwait(false);
-        if (result.Status != HealthStatus.Healthy || services.GetService<RefusedSettings>() is not { } refused) return result;
+        if (result.Status != HealthStatus.Healthy) return result;
+        if (services.GetService<AddedClient>()?.Final.Home?.Mismatch.Warning is { } mismatch) return HealthCheckResult.Degraded(mismatch);
+        if (services.GetService<RefusedSettings>() is not { } refused) return result;
         if (refused.Problem is { } problem) return HealthCheckResult.Degraded($"{problem} See the log.");
         if (refused.Options.IsEmpty) return result;
 

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.GenericHost;
 
@@ -52,6 +53,18 @@ internal sealed class AddedClient(QuorumClientOptions options)
     public QuorumClientOptions Final => field ??= Options.ReadAgain?.Invoke() is { } now && Differ(Options, now)
         ? now with { ReadAgain = Options.ReadAgain, Home = new() }
         : Options;
+
+    /// <summary>Logs when the endpoints begin or cease to lead to another cluster than the one that the host uses.</summary>
+    public void AttachLogger(IServiceProvider services)
+    {
+        // The logger is resolved late, because a logging provider can depend on the client.
+        Final.Home!.Mismatch.Listener = warning =>
+        {
+            var log = services.GetService<ILogger<QuorumClient>>();
+            if (warning is null) log?.LogInformation("The configured endpoints no longer lead to another cluster");
+            else log?.LogWarning("{Warning}", warning);
+        };
+    }
 
     /// <summary>The text of the settings has all but the password.</summary>
     public static bool Differ(QuorumClientOptions one, QuorumClientOptions other) =>

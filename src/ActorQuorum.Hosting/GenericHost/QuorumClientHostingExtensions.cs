@@ -79,7 +79,11 @@ public static class QuorumClientHostingExtensions
             ReadFrom = options.ReadAgain is null || read is null ? null : from => TryRead(() => read(from)),
         };
         services.AddSingleton(added);
-        services.AddSingleton(_ => new QuorumClient(added.Final));
+        services.AddSingleton(provider =>
+        {
+            added.AttachLogger(provider);
+            return new QuorumClient(added.Final);
+        });
         HostedQuorum.AddTo(services);
         services.TryAddSingleton(provider => provider.GetRequiredService<HostedQuorum>().GetStore(nameof(QuorumStore)));
         return services;

@@ -70,6 +70,7 @@ public static class QuorumConfigurationExtensions
         {
             following.Dispose();
             FollowConnection();
+            added?.AttachLogger(services);
             return new SettingsService(provider, services);
         }));
         return builder;

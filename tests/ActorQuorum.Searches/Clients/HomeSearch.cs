@@ -22,6 +22,7 @@ internal sealed class HomeSearch(Random random)
             await program.Random.Pick<Func<Task>>(
                 search.ChooseAsync, search.ChooseAsync, search.ReplaceAsync, search.ReplaceDuringWriteAsync, search.ShareBalancerAsync,
                 search.RefuseListAsync, search.ChangeSettingsAsync, search.UpgradeAsync, search.LearnAddressesAsync)();
+            if (round % 3 == 0) await RecoveryScenarios.RunAsync(program.Random, seed);
         }
     });
 

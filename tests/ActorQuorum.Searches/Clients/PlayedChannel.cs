@@ -36,7 +36,10 @@ internal sealed class PlayedChannel(List<PlayedNode> nodes, MarkSource marks) : 
     {
         ObjectDisposedException.ThrowIf(IsDisposed, this);
         Started++;
-        var call = new PlayedCall(method.Name, request as ByteString ?? ByteString.Empty, options.Headers ?? [], options.CancellationToken);
+        var call = new PlayedCall(method.Name, request as ByteString ?? ByteString.Empty, options.Headers ?? [], options.CancellationToken)
+        {
+            IsQuorumCheck = request is MemberListRequest { Linearizable: true },
+        };
         var answer = AnswerAsync<TResponse>(call, options.Deadline!.Value - Scheduler.UtcNow);
         return new(answer, call.ResponseHeaders.Task, () => Status.DefaultSuccess, () => [], () => { });
     }

@@ -20,6 +20,8 @@ internal sealed class PlayedCluster(ulong id)
 
     public ulong Term { get; set; } = 1;
 
+    public ulong[] Members { get; set; } = [1, 2, 3];
+
     public ulong Leader { get; set; } = 1;
 
     /// <summary>Sessions that began earlier have expired. Zero if there are no sessions, and null if the method is missing.</summary>
@@ -52,6 +54,8 @@ internal sealed class PlayedCluster(ulong id)
 internal sealed record PlayedCall(string Method, ByteString Request, Metadata Headers, CancellationToken Ended)
 {
     public TaskCompletionSource<Metadata> ResponseHeaders { get; } = new();
+
+    public bool IsQuorumCheck { get; init; }
 
     public Task HangAsync() => Readers.VirtualTime.PassAsync(3600, Ended);
 }

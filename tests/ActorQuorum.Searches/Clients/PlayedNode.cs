@@ -56,7 +56,7 @@ internal sealed class PlayedNode(PlayedCluster cluster, ulong id)
         if (Condition is NodeCondition.Down or NodeCondition.WrongTls) throw NotConnected(Condition == NodeCondition.WrongTls);
         if (!call.Request.IsEmpty) Requests++;
         if (BeforeAsync is not null) await BeforeAsync(call);
-        if (Condition == NodeCondition.Hung) await call.HangAsync();
+        if (Condition == NodeCondition.Hung || (Condition == NodeCondition.Leaderless && call.IsQuorumCheck)) await call.HangAsync();
         if (Cluster.Founding != 0 && ClusterMark.TryParse(mark, out var wanted) && wanted.Id != Cluster.Id)
             throw new RpcException(new(StatusCode.Unavailable, EtcdErrors.OtherCluster));
         var header = new ResponseHeader { ClusterId = Cluster.Id, MemberId = id, RaftTerm = Cluster.Term };
@@ -79,7 +79,7 @@ internal sealed class PlayedNode(PlayedCluster cluster, ulong id)
     private MemberListResponse ListMembers(ResponseHeader header)
     {
         var list = new MemberListResponse { Header = header, Founding = Cluster.Founding, FeatureLevel = Cluster.Level };
-        for (var member = 1ul; member <= 3; member++) list.Members.Add(item: new() { ID = member });
+        foreach (var member in Cluster.Members) list.Members.Add(item: new() { ID = member });
         return list;
     }
 

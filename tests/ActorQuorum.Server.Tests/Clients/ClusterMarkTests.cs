@@ -5,10 +5,12 @@ using ActorQuorum.Etcd;
 using ActorQuorum.LiveSettings;
 using ActorQuorum.Server.Tests.Hosting;
 using ActorQuorum.Stores;
+using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.Server.Tests.Clients;
 
@@ -108,6 +110,33 @@ public sealed class ClusterMarkTests
         await Eventually.ShouldBeAsync(async () => app.Configuration["Where"] == "second", "the settings follow");
         stay.HasEnded.ShouldBeTrue();
         (await app.Get<QuorumStore>().GetAsync("settings/Where").InTime()).ShouldNotBeNull();
+    }
+
+    [Fact]
+    [Trait("Length", "medium")]
+    public async Task A_host_whose_connection_string_names_another_running_cluster_warns_and_stays_ready()
+    {
+        await using var first = await ServedNode.StartAsync();
+        await using var second = await ServedNode.StartAsync();
+        var log = new RecordingLoggers();
+        await using var app = await Replica.StartAsync(null, builder =>
+        {
+            builder.Configuration.AddInMemoryCollection([new("ConnectionStrings:quorum", first.Connection)]);
+            builder.AddQuorumClient("quorum").Services.AddHealthChecks().AddActorQuorum();
+        }, log);
+        await app.Get<QuorumStore>().PutAsync("key", "").InTime();
+
+        app.Configuration["ConnectionStrings:quorum"] = second.Connection;
+        await ShouldReportAsync(HealthStatus.Degraded, "The configured endpoints lead to cluster");
+        (await app.Get<QuorumStore>().GetAsync("key").InTime()).ShouldNotBeNull();
+
+        app.Configuration["ConnectionStrings:quorum"] = first.Connection;
+        await ShouldReportAsync(HealthStatus.Healthy, "The configured endpoints no longer lead to another cluster");
+
+        Task ShouldReportAsync(HealthStatus status, string message) => Eventually.ShouldBeAsync(
+            async () => (await app.Get<HealthCheckService>().CheckHealthAsync()).Status == status
+                && log.Warnings.Concat(log.Infos).Count(line => line.StartsWith(message, StringComparison.Ordinal)) == 1,
+            $"the host is {status}, and has logged once: {message}");
     }
 
     [Fact]

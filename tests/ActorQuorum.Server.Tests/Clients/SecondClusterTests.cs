@@ -74,6 +74,34 @@ public sealed class SecondClusterTests
     }
 
     [Fact]
+    public void New_and_running_clients_use_a_restored_cluster_although_an_old_member_returns()
+    {
+        var running = Connect();
+        var watch = Watch(running);
+        AddStranger(StrangerKind.Restored, "n1");
+        CrashAll();
+        _cluster.Restart(_cluster["n2"]);
+        _cluster.RunFor(TimeSpan.FromSeconds(1));
+
+        Put(Connect(), "where", "restored");
+        _cluster.RunFor(TimeSpan.FromSeconds(20));
+
+        ShouldEndLoudly(watch);
+        Where(running).ShouldBe("restored");
+    }
+
+    [Fact]
+    public void A_new_client_prefers_one_member_with_a_quorum_to_a_restored_cluster()
+    {
+        var store = Connect();
+        AddStranger(StrangerKind.Restored, "n1");
+        Put(store, "where", "after the backup");
+        _endpoints = "n1:2379,n2:2379";
+
+        Where(Connect()).ShouldBe("after the backup");
+    }
+
+    [Fact]
     public void A_rebuilt_cluster_ends_watches_and_copies_load_again()
     {
         var store = Connect();

@@ -1,0 +1,28 @@
+namespace ActorQuorum.Client.Calls;
+
+/// <summary>Tells a host's log and health check that a restart would take its client to another cluster.</summary>
+internal sealed class SettingsMismatch
+{
+    private volatile string? _warning;
+    private string? _reported;
+
+    /// <summary>Null while the settings lead to the client's own cluster.</summary>
+    public string? Warning => _warning;
+
+    /// <summary>Receives each new <see cref="Warning"/>, and null when the mismatch has ended.</summary>
+    public Action<string?>? Listener { get; set; }
+
+    /// <summary>Takes the other cluster that a new client would choose, or null.</summary>
+    public void Update(SeenCluster home, SeenCluster? chosen) => _warning = chosen is null
+        ? null
+        : $"The configured endpoints lead to cluster {chosen.Mark}, but this client stays with cluster {home.Mark}, which still responds. "
+            + "A restarted replica would use the other cluster, so two replicas could hold the same lock. "
+            + "Correct the endpoints, or stop the cluster that should no longer be used.";
+
+    /// <summary>Calls the listener if the warning has changed. The caller must hold no lock, because a logger can block.</summary>
+    public void Report()
+    {
+        var warning = _warning;
+        if (Listener is { } listener && Interlocked.Exchange(ref _reported, warning) != warning) listener(warning);
+    }
+}
