@@ -65,10 +65,11 @@ internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[]
 
     /// <summary>
     /// Returns the latest cluster that was recovered or restored on a member of this one. A restore drill under another name is not such a
-    /// cluster, and neither is a node that was removed after a solo.
+    /// cluster, and neither is a node that was split off with a solo.
     /// </summary>
     public SeenCluster? FindRecovery(List<SeenCluster> seen) =>
-        seen.Where(other => other.IsRestoredAfter(this) && other.Members.Intersect(Members).Any()).MaxBy(other => other.Term);
+        seen.Where(other => other.IsRestoredAfter(this) && !SoloClusterId.Matches(other.Mark.Id) && other.Members.Intersect(Members).Any())
+            .MaxBy(other => other.Term);
 
     /// <summary>Whether this is a member of <paramref name="other"/> that lost its disk and bootstrapped alone.</summary>
     public bool IsLostMemberOf(SeenCluster other) =>

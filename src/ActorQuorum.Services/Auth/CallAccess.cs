@@ -77,7 +77,7 @@ internal sealed class CallAccess(
         Data,
     }
 
-    /// <summary>The users and roles, that this node admits.</summary>
+    /// <summary>The users and roles that this node admits.</summary>
     public AuthState State => _node?.Auth ?? AuthState.Initial;
 
     public AuthTokens Tokens { get; init; } = new(time);

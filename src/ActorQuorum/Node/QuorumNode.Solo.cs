@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Etcd;
 using ActorQuorum.Requests;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.StateMachine.Processors;

@@ -5,6 +5,7 @@ using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Etcd;
 using ActorQuorum.Joining;
 using ActorQuorum.Platform.LocalFiles;
 

@@ -1,4 +1,4 @@
-namespace ActorQuorum.DataDirectories.Offline;
+namespace ActorQuorum.Etcd;
 
 /// <summary>
 /// Marks the ID of a cluster that <c>solo</c> has split off. Its former peers are meant to continue, whereas <c>recover</c> and a restore
