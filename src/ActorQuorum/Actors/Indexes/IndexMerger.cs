@@ -84,6 +84,9 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
 
     private long RoomBytes => node.Disk?.FreeBytes - values.Options.IndexReserveBytes - SnapshotBytes ?? long.MaxValue;
 
+    /// <summary>A sweep that a full disk has caused is not repeated once space is free, so no successful step may follow.</summary>
+    private bool HasRoomForStep => node.Disk is { IsNearReserve: false } && RoomBytes >= values.IndexFileBytes;
+
     /// <summary>The new sweep replaces one that is under way. It takes the finished steps of that one as an input.</summary>
     public void Begin(Sweep sweep)
     {
@@ -130,7 +133,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         {
             _idle = (index.Older, context.Now + s_retryPause);
             if (planner.LacksRoom()) ReportNoRoom();
-            else if (!LacksRoom) blocked.Clear(UpkeepWork.Merge);
+            else if (!LacksRoom || HasRoomForStep) blocked.Clear(UpkeepWork.Merge);
             EndMover();
             return;
         }
