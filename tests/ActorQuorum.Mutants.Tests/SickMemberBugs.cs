@@ -14,6 +14,7 @@ public sealed class SickMemberBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("one full disk vetoes all puts", new Edit(Node + "Replicas/MemberFitness.cs", "return isFull &&", "return member.IsNone &&")),
         Bug("unfit leader keeps leading", new Edit(Withdrawal, "if (successors.Count == 0) return;", "if (_attempts == 0) return;")),
         Bug("unfit member keeps its clients", new Edit(Withdrawal, "var withdraws = isDue &&", "var withdraws = _attempts < 0 &&")),
+        Bug("drained member returns while it is behind", new Edit(Withdrawal, "&& !HasCaughtUp();", "&& _attempts < 0 && !HasCaughtUp();")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

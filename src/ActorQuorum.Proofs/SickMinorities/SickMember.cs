@@ -7,7 +7,7 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.Proofs.SickMinorities;
 
 /// <summary>Keeps a member sick for a while. A supervisor starts the member again each time that it stops.</summary>
-internal sealed class SickMember(SimulatedCluster cluster, SimulatedNode node, SplitMix64 random)
+internal sealed class SickMember(SimulatedCluster cluster, SimulatedNode node, SplitMix64 random, Sickness[] choices)
 {
     private const int Reserve = PressureSettings.ReserveBytes;
 
@@ -19,7 +19,7 @@ internal sealed class SickMember(SimulatedCluster cluster, SimulatedNode node, S
 
     public SimulatedNode Node => node;
 
-    public Sickness Sickness { get; } = (Sickness)random.Below(Enum.GetValues<Sickness>().Length);
+    public Sickness Sickness { get; } = choices[random.Below(choices.Length)];
 
     public bool HasStopped { get; private set; }
 

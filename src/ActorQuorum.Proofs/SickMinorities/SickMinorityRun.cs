@@ -13,7 +13,7 @@ namespace ActorQuorum.Proofs.SickMinorities;
 /// <summary>
 /// Checks that a sick member is no worse than a dead one. A minority of the voters, and perhaps a learner, each get a
 /// <see cref="Sickness"/>. The others must soon serve all kinds of request, and nothing excuses them. After the cure, the sick ones must
-/// return by themselves.
+/// return by themselves, but only once they have caught up. In half of the runs, one more voter falls sick before that cure.
 /// </summary>
 internal sealed class SickMinorityRun
 {
@@ -25,9 +25,15 @@ internal sealed class SickMinorityRun
 
     private static readonly TimeSpan s_maxRound = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(700);
+    private static readonly TimeSpan s_secondTrouble = TimeSpan.FromSeconds(12);
+
+    /// <summary>A member without descriptors reports an index file that it cannot open as corrupt, which no invariant allows.</summary>
+    private static readonly Sickness[] s_diskTroubles = [.. Enum.GetValues<Sickness>().Where(kind => kind != Sickness.NoDescriptors)];
 
     private readonly ProgramSet _programs;
     private readonly List<SickMember> _sick = [];
+    private readonly ReturnMonitor _returns;
+    private readonly List<SimulatedNode> _voters;
     private bool _isEnding;
 
     /// <summary>Uses only the seed and the trace of the options.</summary>
@@ -39,6 +45,8 @@ internal sealed class SickMinorityRun
         Cluster.WriteTraceTo(options.Trace);
         Cluster.Invariants.Snapshots.SampleBytes = PressureSettings.SegmentBytes / 4;
         _programs = new(Cluster, new() { Seed = options.Seed, Faults = [] });
+        _returns = new(Cluster);
+        _voters = [.. Cluster.Nodes];
     }
 
     public SimulatedCluster Cluster { get; }
@@ -62,11 +70,13 @@ internal sealed class SickMinorityRun
 
         // A disk counts as smaller only after a minute.
         var duration = TimeSpan.FromSeconds(_programs.Random.Below(6) == 0 ? 75 : 16);
-        foreach (var member in _sick) member.Begin(duration);
-        Cluster.RunFor(duration - s_pause);
+        var hasSecondTrouble = _programs.Random.Below(2) == 0;
+        foreach (var member in _sick) member.Begin(hasSecondTrouble ? duration + MaxOutage + s_secondTrouble : duration);
+        RunFor(duration - s_pause);
         foreach (var member in _sick) RequireWithdrawn(member);
 
-        Cluster.RunFor(MaxOutage);
+        if (hasSecondTrouble) RunSecondTrouble(healthy);
+        RunFor(MaxOutage);
         _isEnding = true;
         RequireReturn();
         _programs.Host.ThrowIfLeft();
@@ -90,7 +100,7 @@ internal sealed class SickMinorityRun
 
         foreach (var node in Cluster.Nodes) node.Disk.CapacityBytes = DiskBytes;
         Cluster.RunUntil(() => Cluster.Nodes.All(node => node.Level == FeatureLevel.Current), "every member knows the feature level");
-        _sick.AddRange(sick.Select(node => new SickMember(Cluster, node, random)));
+        _sick.AddRange(sick.Select(node => new SickMember(Cluster, node, random, Enum.GetValues<Sickness>())));
     }
 
     /// <summary>A crowded disk can fill at any time. So this limits the sum of the outages, and not their end.</summary>
@@ -112,6 +122,33 @@ internal sealed class SickMinorityRun
         }
     }
 
+    /// <summary>The clients stop first, because a sick majority may reject puts. Either trouble can be the first to end.</summary>
+    private void RunSecondTrouble(List<SimulatedNode> healthy)
+    {
+        _isEnding = true;
+        RunFor(MaxOutage);
+        var second = new SickMember(Cluster, healthy[(int)_programs.Random.Below(healthy.Count)], _programs.Random, s_diskTroubles);
+        healthy.Remove(second.Node);
+        _sick.Add(second);
+        second.Begin(_programs.Random.Between(s_secondTrouble / 2, 1.5 * s_secondTrouble));
+        for (var end = Cluster.Now + (1.5 * s_secondTrouble); Cluster.Now < end; RunFor(s_pause))
+        {
+            Cluster.Delete(healthy[0], "missing");
+            if (healthy.Find(node => node.Actors!.View.Withdrawal is not null) is { } drained)
+                throw Violation("HealthyMembersServe", $"{drained.Actors!.View.Withdrawal!.Description}");
+        }
+    }
+
+    private void RunFor(TimeSpan duration)
+    {
+        for (var end = Cluster.Now + duration; Cluster.Now < end;)
+        {
+            Cluster.RunFor(ReturnMonitor.Period);
+            var hasLostQuorum = _sick.Count(member => member.HasStopped && _voters.Contains(member.Node)) > _voters.Count / 2;
+            if (_returns.Sample() is { } early && !hasLostQuorum) throw Violation("DrainedMembersCatchUpFirst", $"{early}");
+        }
+    }
+
     private void RequireWithdrawn(SickMember member)
     {
         var mayServe = member.HasStopped || member.Sickness is Sickness.CrowdedDisk or Sickness.NoDescriptors;
@@ -125,7 +162,7 @@ internal sealed class SickMinorityRun
         {
             var reason = absent.Failure?.Message ?? absent.Actors?.View.Status.GetProblem();
             if (Cluster.Now > deadline) throw Violation("CuredMembersReturn", $"{absent.Name} is not ready: {reason}");
-            Cluster.RunFor(s_pause);
+            RunFor(s_pause);
         }
 
         Cluster.RunUntilConverged(SettleSeconds);

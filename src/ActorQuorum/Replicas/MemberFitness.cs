@@ -21,6 +21,12 @@ internal static class MemberFitness
     public static bool HasFitQuorumWithout(this Replica node, MemberId member) =>
         node.GetVoters().Count(voter => voter != member && node.IsFit(voter)) >= node.GetQuorumSize();
 
+    /// <summary>Whether a majority is reachable, and another voter is ready and current. Its disk may be full or slow.</summary>
+    public static bool CanOthersServe(this Replica node) =>
+        node.GetVoters().Count(node.Reaches) >= node.GetQuorumSize()
+        && node.GetVoters().Any(voter => voter != node.Self && node.Reaches(voter)
+            && !node.View.Problems.KindsOf(voter).Any(kind => kind.MakesStale() || kind.GetSeverity() == Severity.NotReady));
+
     /// <summary>Returns the text for callers if this member has no room for new entries, and the cluster goes on without it.</summary>
     public static string? ExplainWhyStuck(this Replica node) =>
         node.IsFullAndSpare(node.Self) && node.View.Problems.Find(ProblemKind.CannotCatchUp) is { } problem

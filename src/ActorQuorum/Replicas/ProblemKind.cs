@@ -177,6 +177,10 @@ internal static class ProblemKinds
             or ProblemKind.CannotCatchUp or ProblemKind.ApplyingBehind or ProblemKind.DamagedIndex or ProblemKind.StateDiffers
             or ProblemKind.OutdatedDirectory;
 
+    /// <summary>Whether a member with this problem misses committed changes, so that its reads and watches stall.</summary>
+    public static bool MakesStale(this ProblemKind kind) =>
+        kind is ProblemKind.CannotCatchUp or ProblemKind.ApplyingBehind or ProblemKind.DiskHung or ProblemKind.OutdatedDirectory;
+
     /// <summary>Whether the problem is a node's view of its cluster. Each node has its own view, so it is not sent to the others.</summary>
     public static bool IsAboutCluster(this ProblemKind kind) =>
         kind is ProblemKind.NoQuorum or ProblemKind.NoLeader or ProblemKind.MemberUnreachable or ProblemKind.NoSpareVoter

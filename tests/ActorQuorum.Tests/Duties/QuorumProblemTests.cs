@@ -79,6 +79,25 @@ public sealed class QuorumProblemTests
     }
 
     [Fact]
+    public void A_member_that_is_behind_stays_drained_until_no_other_member_can_serve()
+    {
+        _followers[0].Machine.HangDisk(TimeSpan.FromMinutes(5), isOnlyLog: true);
+        Run(_cluster.Put(_leader, "key", "1"));
+        _cluster.RunUntil(() => Kinds(_followers[0]).Contains(ProblemKind.Withdrawn), "the hung member is drained");
+
+        Fill(_followers[1]);
+
+        Kinds(_followers[0]).ShouldContain(ProblemKind.Withdrawn);
+        Kinds(_followers[1]).ShouldNotContain(ProblemKind.Withdrawn);
+
+        _cluster.Crash(_leader);
+        _cluster.Crash(_followers[1]);
+        Pass(6);
+
+        Kinds(_followers[0]).ShouldNotContain(ProblemKind.Withdrawn);
+    }
+
+    [Fact]
     [Trait("Length", "medium")]
     public void A_late_member_becomes_a_voter_under_another_leader_although_its_companion_never_starts()
     {

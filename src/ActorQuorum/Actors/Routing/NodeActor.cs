@@ -127,6 +127,7 @@ internal sealed class NodeActor : TurnActor
     {
         if (work is AwaitIndexes or MeasureSpace) _context.Storage.Tell(work);
         else if (work is HashState or SetStateAside) _context.Upkeep.Tell(work);
+        else if (work is Request request) _router.Accept(request);
         else _forElection.Add(work);
     }
 

@@ -6,8 +6,8 @@ using ActorQuorum.Requests;
 namespace ActorQuorum.Duties.Members;
 
 /// <summary>
-/// Makes an unfit member as harmless as a dead one (docs/internals/protocols.md, "An unfit member"). It hands over, and takes the member
-/// out of service while the others are a fit majority.
+/// Makes an unhealthy member as harmless as a dead one. The member transfers its leadership, and is drained while the others are a healthy
+/// majority. A member that is behind is drained as long as any other member can serve, and returns only when it has caught up.
 /// </summary>
 internal sealed class Withdrawal(DutyContext context) : IDuty
 {
@@ -21,6 +21,7 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
     private TimeSpan? _crampedSince;
     private TimeSpan _nextHandOver;
     private int _attempts;
+    private CatchUpProbe? _probe;
 
     public void Tick()
     {
@@ -35,13 +36,12 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
         _crampedSince = _node.Disk is { IsNearReserve: true } ? _crampedSince ?? context.Now : null;
         if (context.Now - _crampedSince >= s_delay) HandOver(HasRoom);
 
-        var withdraws = isDue && _node.HasFitQuorumWithout(_node.Self);
-        problems.Show(
-            ProblemKind.Withdrawn,
-            withdraws
-                ? $"{_node.Name} is drained: it sends its clients to the other members, because it has the problem {cause!.Kind.ToName()}."
-                : null,
-            "Resolve that problem. The member then serves clients again automatically.");
+        var withdraws = isDue && (_node.HasFitQuorumWithout(_node.Self)
+            || (problems.All.Any(problem => problem.Kind.MakesStale()) && _node.CanOthersServe()));
+        var isCatchingUp = !withdraws && problems.Find(ProblemKind.Withdrawn) is not null && _node.CanOthersServe() && !HasCaughtUp();
+        if (!isCatchingUp) _probe = null;
+        if (withdraws || isCatchingUp) problems.Set(Describe(cause));
+        else problems.Clear(ProblemKind.Withdrawn);
     }
 
     /// <summary>A program that embeds this node cannot move. So its writes are refused only if they could not be answered.</summary>
@@ -51,6 +51,22 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
 
         // The caller can also be a client whose call was under way, and this error sends it to another member.
         return new(QuorumError.NoLeader, reason, CanWait: false);
+    }
+
+    private bool HasCaughtUp()
+    {
+        if (_probe is null or { HasSucceeded: false }) _probe = CatchUpProbe.Start(context);
+        return _probe.HasSucceeded == true;
+    }
+
+    private NodeProblem Describe(NodeProblem? cause)
+    {
+        var drained = $"{_node.Name} is drained: it sends its clients to the other members";
+        return cause is null
+            ? new(ProblemKind.Withdrawn, $"{drained} until it has caught up with a leader.", "Wait, and start any member that is down.")
+            : new(
+                ProblemKind.Withdrawn, $"{drained}, because it has the problem {cause.Kind.ToName()}.",
+                "Resolve that problem. The member then serves clients again automatically.");
     }
 
     private bool HasRoom(MemberId member) =>

@@ -1,0 +1,29 @@
+using ActorQuorum.Replicas;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.Proofs.SickMinorities;
+
+/// <summary>Detects a drained member that returns to service without entries that another member applied seconds earlier.</summary>
+internal sealed class ReturnMonitor(SimulatedCluster cluster)
+{
+    public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(50);
+
+    private static readonly TimeSpan s_maxLag = TimeSpan.FromSeconds(4);
+
+    private readonly Queue<(TimeSpan Time, long AppliedIndex)> _samples = [];
+    private List<ReplicaView> _drained = [];
+    private long _requiredIndex;
+
+    /// <summary>Call this once per <see cref="Period"/>. Returns the description of an early return, or null.</summary>
+    public string? Sample()
+    {
+        var views = cluster.Nodes.Where(node => node.IsRunning).Select(node => node.Actors!.View).ToList();
+        _samples.Enqueue((cluster.Now, views.Max(view => view.State.AppliedIndex)));
+        while (cluster.Now - _samples.Peek().Time > s_maxLag) _requiredIndex = _samples.Dequeue().AppliedIndex;
+        var early = views.Find(view => _drained.Contains(view) && view.Withdrawal is null && view.State.AppliedIndex < _requiredIndex);
+        _drained = views.FindAll(view => view.Problems.Find(ProblemKind.Withdrawn) is not null);
+        return early is null
+            ? null
+            : $"{early.NameOf(early.Self)} serves again at index {early.State.AppliedIndex}, but should have reached {_requiredIndex}";
+    }
+}
