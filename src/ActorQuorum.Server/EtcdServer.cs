@@ -136,7 +136,8 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var tls = server.Tls is null ? null : new ClientTls(server.Tls, refusalLog, log, time) { Node = IServedNode.Of(node) };
         if (tls?.Node?.Certificates?.DataDirectory is { } directory) tls.Files.KeepListsIn(directory);
         var maxConnections = ConnectionLimit.Find(limits.PendingRequests, DescriptorAccount.Process, log);
-        var clients = new PortListener(limits, maxConnections, tls, refusalLog, loggers);
+        var failover = new GrpcFailover(IServedNode.Of(node), refusalLog, time);
+        var clients = new PortListener(limits, maxConnections, tls, refusalLog, loggers) { Failover = failover };
         var monitoring = new PortListener(limits, MaxMonitoringConnections, tls: null, refusalLog, loggers) { Memory = null };
         var (listeners, monitors) = (resolved.ConvertAll(clients.Add), monitoringAddresses.ConvertAll(monitoring.Add));
         var admin = adminAddresses is [var adminAddress] ? new AdminAddress(clients.Add(adminAddress)) : null;
@@ -145,7 +146,8 @@ public sealed partial class EtcdServer : IAsyncDisposable
         {
             await monitoring.StartAsync(new HttpApplication(api, api.HandleMonitoringAsync), cancellationToken);
             RequestDelegate serve = api.HandleAsync;
-            var application = new HttpApplication(api, tls is null ? serve : context => MemberAccess.FilterAsync(context, serve));
+            var guarded = tls is null ? serve : context => MemberAccess.FilterAsync(context, serve);
+            var application = new HttpApplication(api, context => failover.FilterAsync(context, guarded));
             await clients.StartAsync(application, cancellationToken);
         }
         catch

@@ -65,6 +65,9 @@ internal sealed class PortListener : IDisposable
     /// <summary>Null if the connections are so few that they need no account, and must work when it is exhausted.</summary>
     public ConnectionAccount? Memory { get; init; } = ConnectionAccount.Process;
 
+    /// <summary>Null if the port serves no data calls.</summary>
+    public GrpcFailover? Failover { get; init; }
+
     /// <summary>Adds an address. The result has the assigned port after the start.</summary>
     public ListenOptions Add((ListenAddress Address, IPEndPoint EndPoint) resolved)
     {
@@ -72,6 +75,7 @@ internal sealed class PortListener : IDisposable
         ListenOptions? listener = null;
         _options.Listen(resolved.EndPoint, listen => (listen.Protocols, listener) = (HttpProtocols.Http2, listen));
         listener!.Use(next => connection => ServeAsync(connection, next));
+        if (Failover is { } failover) listener.Use(next => connection => failover.ServeAsync(connection, next));
         return listener;
     }
 

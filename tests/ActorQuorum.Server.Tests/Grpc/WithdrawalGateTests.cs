@@ -76,7 +76,7 @@ public sealed class WithdrawalGateTests
             rig.Client.CallAsync(Auth + "Authenticate", new AuthenticateRequest { Name = "root", Password = password }).InTime();
     }
 
-    private static ProblemBoard Withdraw(ServerRig rig)
+    internal static ProblemBoard Withdraw(ServerRig rig)
     {
         var status = rig.Node.Status;
         rig.Node.View = new(status.ClusterId, status.Self, status.Members, new KeyValueStore().Publish(0, 0));

@@ -1,0 +1,108 @@
+using System.Net;
+using ActorQuorum.Node;
+using ActorQuorum.Replicas;
+using ActorQuorum.Server.Auth;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+
+namespace ActorQuorum.Server.Listening;
+
+/// <summary>
+/// Makes a drained or removed member look dead to gRPC's load balancers, which leave an address only when they cannot connect to it. The
+/// port must stay open for probes and operators, and a connection reveals its purpose only with a call, so this takes two steps:
+/// <list type="number">
+/// <item>A data call is refused with GOAWAY and REFUSED_STREAM, after which gRPC retries it transparently (gRFC A6).</item>
+/// <item>For a minute, that client's new connections are closed before the HTTP/2 handshake, so the retry goes to another member.</item>
+/// </list>
+/// A client is recognized by its IP address and its SETTINGS frame, so that tools with another HTTP/2 library on its host still connect.
+/// </summary>
+/// <remarks>
+/// Go and .NET clients get an error from <c>WithdrawalGate</c> instead, because they share their libraries with etcdctl, the kubelet's
+/// probes and aq. An empty SETTINGS frame identifies nobody, since Go sends that too.
+/// </remarks>
+internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refusalLog, TimeProvider time)
+{
+    private const int MaxClients = 10_000;
+    private const int RefusedStream = 7;
+
+    private static readonly TimeSpan s_refusalPeriod = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan s_settingsTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_requestTimeout = TimeSpan.FromMilliseconds(100);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<Client, long> _refusedAt = [];
+
+    private NodeProblem? Cause => node?.View?.Withdrawal;
+
+    /// <summary>Passes an HTTP/2 connection on to Kestrel, unless its client must use another member.</summary>
+    public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        var input = connection.Transport.Input;
+        var preface = await ClientPreface.PeekAsync(input, static seen => seen.Settings is not null, s_settingsTimeout);
+        if (preface.Settings is { } settings and not 0 && connection.RemoteEndPoint is IPEndPoint remote)
+        {
+            // A proxy also carries the calls of operators. Unlike gRPC, it sends its request without waiting for the handshake.
+            var client = new Client(remote.Address, connection.LocalEndPoint, settings);
+            if (Cause is not null && IsRefused(client)
+                && !(await ClientPreface.PeekAsync(input, static seen => seen.HasRequest, s_requestTimeout)).HasRequest)
+            {
+                refusalLog.Add(connection, "drained", "this member is drained or removed, so the gRPC client must use another member");
+                return;
+            }
+
+            var output = new GoAwayOutput(connection.Transport);
+            connection.Transport = output;
+            connection.Features.Set(new KnownConnection(client, output));
+        }
+
+        await next(connection);
+    }
+
+    /// <summary>Every request must pass here first, because the client may retry any stream that was not admitted.</summary>
+    public Task FilterAsync(HttpContext context, RequestDelegate next)
+    {
+        if (context.Features[typeof(KnownConnection)] is not KnownConnection connection) return next(context);
+        if (Cause is { } cause && MustFailOver(context.Request, cause))
+        {
+            Remember(connection.Client);
+            connection.Output.GoAway();
+        }
+
+        if (connection.Output.TryAdmit(((IHttp2StreamIdFeature)context.Features[typeof(IHttp2StreamIdFeature)]!).StreamId))
+            return next(context);
+        context.Features.GetRequiredFeature<IHttpResetFeature>().Reset(RefusedStream);
+        return Task.CompletedTask;
+    }
+
+    private static bool MustFailOver(HttpRequest request, NodeProblem cause)
+    {
+        var (agent, method) = (request.Headers.UserAgent.ToString(), request.Path.Value ?? "");
+        var isOtherGrpc = agent.Contains("grpc-", StringComparison.Ordinal)
+            && !agent.Contains("grpc-go/", StringComparison.Ordinal) && !agent.Contains("grpc-dotnet/", StringComparison.Ordinal);
+
+        // A removed member does not know the current users, and a client that cannot log in never makes a data call.
+        var needsUsers = cause.Kind == ProblemKind.Removed && method.StartsWith("/etcdserverpb.Auth/", StringComparison.Ordinal);
+        return isOtherGrpc && (needsUsers || CallAccess.IsDataCall(method));
+    }
+
+    private bool IsRefused(Client client)
+    {
+        lock (_gate) return _refusedAt.TryGetValue(client, out var refusedAt) && time.GetElapsedTime(refusedAt) < s_refusalPeriod;
+    }
+
+    private void Remember(Client client)
+    {
+        lock (_gate)
+        {
+            // A forgotten client is refused again at its next data call.
+            if (_refusedAt.Count >= MaxClients) _refusedAt.Clear();
+            _refusedAt[client] = time.GetTimestamp();
+        }
+    }
+
+    private readonly record struct Client(IPAddress Address, EndPoint? Listener, int Settings);
+
+    private sealed record KnownConnection(Client Client, GoAwayOutput Output);
+}
