@@ -25,6 +25,9 @@ internal sealed class Reachability
 /// <summary>The host and the port of a replica. Any thread can use this class.</summary>
 internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 {
+    /// <summary>One success does not end a failure, because a replica can fail on some routes and work on others.</summary>
+    private const int SuccessesToRecover = 8;
+
     /// <summary>TCP repeats a lost handshake after a second.</summary>
     private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(2);
 
@@ -35,16 +38,23 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 
     private readonly Lock _gate = new();
     private long _answers;
+    private long _calls;
+    private long _peerCallsAtLastTurn;
+    private long _recoversAtAnswer;
     private long _failedAt;
     private long _seenAt;
     private volatile bool _hasFailed;
+    private volatile bool _hasNoConnection;
     private volatile bool _isDirect;
     private Task<bool>? _probe;
 
     public long Answers => Volatile.Read(ref _answers);
 
-    /// <summary>Whether its last answer was a failure or an overload. Such answers are quick, and must not attract all requests.</summary>
-    public bool IsFailing { get; private set; }
+    /// <summary>Whether a recent response was an error. Errors are quick, and must not attract the calls of slower replicas.</summary>
+    public bool IsFailing => Answers < Volatile.Read(ref _recoversAtAnswer);
+
+    /// <summary>Whether it is suspect because connecting has failed. A replica that is only silent may be serving a slow route.</summary>
+    public bool IsUnreachable => _hasNoConnection && IsSuspect;
 
     public bool WasJustSeen => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _seenAt)) < s_moment;
 
@@ -67,16 +77,35 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 
     public bool Is(DnsEndPoint target) => target.Port == endpoint.Port && target.Host.Trim('[', ']') == endpoint.Host;
 
-    public void OnAnswered(HttpStatusCode status)
+    public void OnCalled() => Interlocked.Increment(ref _calls);
+
+    /// <summary>Returns false until the other replicas have had as many calls since this one's last turn as in a round robin.</summary>
+    public bool TryTakeTurn(IReadOnlyCollection<ReplicaAddress> peers)
     {
-        IsFailing = status is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests;
+        lock (_gate)
+        {
+            // The sum falls when a peer leaves.
+            var peerCalls = peers.Sum(peer => Volatile.Read(ref peer._calls));
+            if (peerCalls >= _peerCallsAtLastTurn && peerCalls < _peerCallsAtLastTurn + peers.Count) return false;
+            _peerCallsAtLastTurn = peerCalls;
+            return true;
+        }
+    }
+
+    public void OnAnswered(HttpResponseMessage response)
+    {
+        // A gRPC call that fails at once has the HTTP status 200, and its own status in the headers.
+        var isError = response.StatusCode >= HttpStatusCode.BadRequest
+            || (response.Headers.NonValidated.TryGetValues("grpc-status", out var status) && status.ToString() != "0");
+        if (isError) Volatile.Write(ref _recoversAtAnswer, Answers + 1 + SuccessesToRecover);
         Volatile.Write(ref _seenAt, Scheduler.Time.GetTimestamp());
         Interlocked.Increment(ref _answers);
         _hasFailed = false;
     }
 
-    public void Suspect()
+    public void Suspect(bool isUnreachable)
     {
+        _hasNoConnection = isUnreachable || IsUnreachable;
         Volatile.Write(ref _failedAt, Scheduler.Time.GetTimestamp());
         _hasFailed = true;
     }

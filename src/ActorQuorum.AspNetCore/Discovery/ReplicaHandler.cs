@@ -50,6 +50,16 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError
         || error.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
 
+    /// <summary>A suspect replica's turn goes to the replicas that work, so a failing one gets no more than its own turns.</summary>
+    private static bool ShouldSkip(ReplicaAddress target, IEnumerable<ReplicaAddress> others)
+    {
+        if (!target.IsSuspect && !target.IsFailing) return false;
+        var peers = others.ToList();
+        if (target.IsUnreachable) return peers.Exists(peer => !peer.IsUnreachable);
+        if (target.IsSuspect && peers.Exists(peer => !peer.IsSuspect && !peer.IsFailing)) return true;
+        return target.IsFailing && peers.Exists(peer => !peer.IsFailing && !peer.IsUnreachable) && !target.TryTakeTurn(peers);
+    }
+
     /// <summary>Waits for a request. Returns true instead if it can be repeated, and its replica's machine is gone.</summary>
     private static async Task<bool> WaitAsync(Task sending, ReplicaAddress target, bool canRepeat)
     {
@@ -61,7 +71,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
             if (target.Answers != answers) continue;
 
             // Only once, so that a long request does not keep its replica out.
-            if (pause == s_maxSilence) target.Suspect();
+            if (pause == s_maxSilence) target.Suspect(isUnreachable: false);
             if (!canRepeat) return false;
             var probing = target.IsMachineGoneAsync();
             if (await Task.WhenAny(sending, probing).ConfigureAwait(false) == sending) return false;
@@ -76,9 +86,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         var target = reachability.Of(url);
         var others = replicas.Where(next => next.Scheme == url.Scheme).Select(reachability.Of)
             .Where(other => other != target && !delivery.Failed.Contains(other));
-        var hasBetter = delivery.Failed.Contains(target)
-            ? others.Any()
-            : target.IsSuspect && others.Any(other => !other.IsSuspect && !other.IsFailing);
+        var hasBetter = delivery.Failed.Contains(target) ? others.Any() : ShouldSkip(target, others);
         if (hasBetter && ++delivery.Turns < MaxTurns) return s_passedOver;
 
         delivery.Target = target;
@@ -90,7 +98,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         if (delivery.HasChoice && !onlyReads && !target.WasJustSeen
             && await target.IsMachineGoneAsync().WaitAsync(caller).ConfigureAwait(false))
         {
-            target.Suspect();
+            target.Suspect(isUnreachable: true);
             delivery.Failed.Add(target);
             return s_passedOver;
         }
@@ -102,10 +110,11 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         using var givenUp = canRepeat ? CancellationTokenSource.CreateLinkedTokenSource(caller) : null;
         try
         {
+            target.OnCalled();
             var sending = base.SendAsync(request, givenUp?.Token ?? caller);
             if (await WaitAsync(sending, target, canRepeat).ConfigureAwait(false)) await givenUp!.CancelAsync().ConfigureAwait(false);
             var response = await sending.ConfigureAwait(false);
-            target.OnAnswered(response.StatusCode);
+            target.OnAnswered(response);
             return response;
         }
         catch (Exception error) when (error is HttpRequestException or OperationCanceledException && !caller.IsCancellationRequested)
@@ -113,11 +122,11 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
             // After a redirect, the replica has handled the request, and another server has failed.
             var isAbandoned = givenUp?.IsCancellationRequested == true;
             if (!ReferenceEquals(request.RequestUri, url) && !isAbandoned) throw;
-            target.Suspect();
             delivery.Failed.Add(target);
 
             // A handler's ConnectTimeout has this inner exception.
             var isUnsent = error is HttpRequestException failure ? IsUnsent(failure) : error.InnerException is TimeoutException;
+            target.Suspect(isUnreachable: isUnsent || isAbandoned);
             if (delivery.HasChoice && (isUnsent || isAbandoned)) return s_passedOver;
             throw;
         }

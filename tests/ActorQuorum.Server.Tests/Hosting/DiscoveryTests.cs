@@ -10,6 +10,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.ServiceDiscovery;
+using Microsoft.Extensions.ServiceDiscovery.Http;
 
 namespace ActorQuorum.Server.Tests.Hosting;
 
@@ -179,6 +180,29 @@ public sealed class DiscoveryTests
         await Should.ThrowAsync<HttpRequestException>(posting);
     }
 
+    [Theory]
+    [InlineData("404", 2)]
+    [InlineData("404", 1)]
+    [InlineData("401", 2)]
+    [InlineData("500", 1)]
+    [InlineData("gRPC", 2)]
+    [InlineData("every other call", 2)]
+    public async Task A_replica_that_fails_quickly_gets_no_more_than_its_share(string failure, int silentReplicas)
+    {
+        var calls = await CountCallsAsync(silentReplicas, number => failure switch
+        {
+            "gRPC" => new() { Headers = { { "grpc-status", "12" } } },
+            "every other call" => new(number % 2 == 1 ? HttpStatusCode.NotFound : HttpStatusCode.OK),
+            _ => new(Enum.Parse<HttpStatusCode>(failure)),
+        });
+
+        calls[0].ShouldBeInRange(15, 21, $"the calls of each replica: {string.Join(", ", calls)}");
+    }
+
+    [Fact]
+    public async Task A_silent_replica_is_still_avoided_while_another_one_returns_errors() =>
+        (await CountCallsAsync(silentReplicas: 1, _ => new(HttpStatusCode.NotFound)))[1].ShouldBe(0);
+
     [Fact]
     public async Task The_list_is_read_before_the_first_call()
     {
@@ -221,6 +245,35 @@ public sealed class DiscoveryTests
         else IPAddress.Parse(address.DnsSafeHost).ShouldNotBeOneOf(IPAddress.Any, IPAddress.IPv6Any);
     }
 
+    /// <summary>Makes 60 calls to three fake replicas. The first responds as given, and the next ones count as silent.</summary>
+    private static async Task<int[]> CountCallsAsync(int silentReplicas, Func<int, HttpResponseMessage> respond)
+    {
+        string[] urls = [.. Enumerable.Range(0, 3).Select(_ => $"http://{Loopback.FreeAddress()}")];
+        await using var served = await ServedNode.StartAsync();
+        await served.Store.PutAsync("services/shop/all", string.Join(' ', urls)).InTime();
+        await using var app = await Replica.StartAsync(served.Connection, builder => builder.Services.AddQuorumDiscovery());
+        await WaitForAsync(app, "http://shop", urls);
+        var calls = new int[3];
+        var reachability = new Reachability();
+        using var resolver = ReplicaHandler.CreateResolver(app.Get<IServiceDiscoveryHttpMessageHandlerFactory>());
+        using var http = new HttpClient(new ReplicaHandler(new(resolver), reachability, app.Services)
+        {
+            InnerHandler = new FakeReplicas(url =>
+            {
+                var index = Array.IndexOf(urls, url.GetLeftPart(UriPartial.Authority));
+                calls[index]++;
+                return index == 0 ? respond(calls[0]) : new();
+            }),
+        });
+        for (var i = 0; i < 60; i++)
+        {
+            foreach (var url in urls.Skip(1).Take(silentReplicas)) reachability.Of(new(url)).Suspect(isUnreachable: false);
+            (await http.GetAsync(new Uri("http://shop")).InTime()).Dispose();
+        }
+
+        return calls;
+    }
+
     private static Task<WebApplication> StartShopAsync(string connection, QuorumRegistrationOptions options, string name = "shop") =>
         Replica.StartAsync(connection, builder => builder.Services.AddQuorumRegistration(name, options).AddQuorumDiscovery()
             .ConfigureHttpClientDefaults(http => http.UseSocketsHttpHandler((sockets, _) => sockets.UseProxy = false)));
@@ -231,6 +284,12 @@ public sealed class DiscoveryTests
         async () => (await app.Get<ServiceEndpointResolver>().GetEndpointsAsync(name, default)).Endpoints
             .Select(endpoint => $"{endpoint.EndPoint}".TrimEnd('/')).Order().SequenceEqual(urls.Order()),
         $"{name} has {string.Join(", ", urls)}");
+
+    private sealed class FakeReplicas(Func<Uri, HttpResponseMessage> respond) : HttpMessageHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            Task.FromResult(respond(request.RequestUri!));
+    }
 
     private sealed class OneRetry : DelegatingHandler
     {
