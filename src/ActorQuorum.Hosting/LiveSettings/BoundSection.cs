@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Diagnostics.CodeAnalysis;
 
 namespace ActorQuorum.Hosting.LiveSettings;
@@ -6,12 +7,14 @@ namespace ActorQuorum.Hosting.LiveSettings;
 internal static class BoundSection
 {
     [ThreadStatic]
-    private static (bool IsBinding, string? Path) t_current;
+    private static (Type? Options, string? Path) t_current;
+
+    public static bool IsCollection => typeof(IEnumerable).IsAssignableFrom(t_current.Options);
 
     public static T Bind<T>(Func<T> create)
     {
         var outer = t_current;
-        t_current = (IsBinding: true, Path: null);
+        t_current = (Options: typeof(T), Path: null);
         try
         {
             return create();
@@ -23,5 +26,5 @@ internal static class BoundSection
     }
 
     public static bool Is([NotNullWhen(true)] string? listedPath) =>
-        t_current.IsBinding && (t_current.Path ??= listedPath ?? "") == listedPath;
+        t_current.Options is not null && (t_current.Path ??= listedPath ?? "") == listedPath;
 }

@@ -66,10 +66,15 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         else if (!_showing.IsHeldByCurrentThread && Scheduler.TryWait(Scheduler.Run(copy.ReadAgainAsync), s_maxReload)) Show(copy);
     }
 
-    /// <summary>The options that are being created begin by listing their section. A text in its place would reset them all.</summary>
+    /// <summary>The options that are being created begin by listing their section. Text or an array there would reset them all.</summary>
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
-        if (BoundSection.Is(parentPath) && _names.IsText(parentPath)) throw Misfit(parentPath, OptionsShape.AnObject);
+        if (BoundSection.Is(parentPath)
+            && (_names.IsText(parentPath) || (_names.IsArrayInPlaceOfObject(parentPath) && !BoundSection.IsCollection)))
+        {
+            throw Misfit(parentPath, OptionsShape.AnObject);
+        }
+
         return base.GetChildKeys(earlierKeys, parentPath);
     }
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using System.Text.RegularExpressions;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -17,19 +16,13 @@ internal sealed class SettingNames(JsonSettings json)
     private static readonly JsonDocumentOptions s_asInAppSettings =
         new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
-    /// <summary>
-    /// Ordinary text can have brackets too, such as an IPv6 address or a template. So this looks for a quoted name with a colon, for a
-    /// list of JSON values, and for an object whose quotes a shell has removed.
-    /// </summary>
-    private static readonly Regex s_meantAsJson = new(
-        """(?m:^[\s'"{\[\\]*"[^"\n]*"\s*:)|^['"\s]*[{\[]\s*(["'“]|-?\d+\s*,[^})]*$)"""
-        + """|^['"\s]*\{\s*[A-Za-z_][\w.]*\s*(:\s|:[{\[]|:(-?\d|true|false|[^{}]*,\w+:)[^{}]*\}?['"\s]*$)""",
-        RegexOptions.NonBacktracking);
-
     /// <summary>The values of each document, so that a typing error in its next version does not remove them.</summary>
     private volatile Dictionary<string, Document> _documents = [];
 
     private volatile HashSet<string> _texts = [];
+
+    /// <summary>The kind of the first document that each existing key has held.</summary>
+    private Dictionary<(Bytes Key, long CreatedAt), bool> _beganAsArray = [];
 
     /// <summary>Whether the last read has met a document that it cannot take.</summary>
     public bool HasRefusedDocument { get; private set; }
@@ -41,6 +34,8 @@ internal sealed class SettingNames(JsonSettings json)
     public bool IsText(string name) => _texts.Contains(name);
 
     public bool IsDocument(string name) => _documents.ContainsKey(name);
+
+    public bool IsArrayInPlaceOfObject(string name) => _documents.GetValueOrDefault(name) is { IsArray: true, BeganAsArray: false };
 
     /// <summary>A key overrides the values in documents. Of two keys for one setting, the later one counts.</summary>
     /// <param name="entries">The keys, in the store's order.</param>
@@ -55,7 +50,7 @@ internal sealed class SettingNames(JsonSettings json)
             var name = GetName(entry, prefixBytes);
             if (keys.TryGetValue(name, out var hidden)) warnings.Add($"'{entry.Key}' hides '{hidden.Key}': delete one of them");
             if (name.Length > 0) keys[name] = entry;
-            if (name is not ("" or [.., ':']) || !s_meantAsJson.IsMatch(ReadText(entry.Value))) continue;
+            if (name is not ("" or [.., ':']) || !MalformedJson.IsMatch(ReadText(entry.Value))) continue;
             warnings.Add($"'{entry.Key}' names no section, so its document has no effect: end the key with the section's name");
             hasRefused = true;
         }
@@ -63,6 +58,7 @@ internal sealed class SettingNames(JsonSettings json)
         var settings = new Dictionary<string, string?>(keys.Count, StringComparer.OrdinalIgnoreCase);
         var documents = new Dictionary<string, Document>(StringComparer.OrdinalIgnoreCase);
         var sorted = keys.Keys.Order(StringComparer.OrdinalIgnoreCase).ToList();
+        var beganAsArray = new Dictionary<(Bytes, long), bool>();
         var room = MaxExpandedLength;
         var texts = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         foreach (var (name, entry) in keys.OrderBy(key => key.Key.Length))
@@ -70,21 +66,25 @@ internal sealed class SettingNames(JsonSettings json)
             var text = ReadText(entry.Value);
             var values = TryExpand(name, text, ref room, out var isArray, out var problem);
             var previous = _documents.TryGetValue(name, out var known) && known.CreatedAt == entry.CreateRevision ? known : null;
-            if (previous?.IsArray == !isArray) problem ??= isArray ? "it was an object before" : "it was an array before";
+            var isPlainValue = problem == NoDocument
+                && !(previous is null ? MalformedJson.IsMatch(text) : MalformedJson.IsFailedEdit(text, previous.IsArray));
+            if (isPlainValue) problem = null;
             if (problem is not null && previous is not null)
             {
-                warnings.Add($"'{entry.Key}' keeps its previous values, because {problem}. To change its kind, delete it first");
+                warnings.Add($"'{entry.Key}' keeps its previous values, because {problem}. Correct it, or delete it");
                 values = previous.Values;
                 isArray = previous.IsArray;
                 hasRefused = true;
             }
-            else if (problem is not null && (problem != NoDocument || s_meantAsJson.IsMatch(text)))
+            else if (problem is not null)
             {
                 warnings.Add($"'{entry.Key}' {(values is null ? "is read as plain text" : "is ambiguous")}, because {problem}");
                 hasRefused = true;
             }
 
-            if (values is not null) documents[name] = new(entry.CreateRevision, isArray, values);
+            var id = (entry.Key, entry.CreateRevision);
+            if (values is not null || _beganAsArray.ContainsKey(id)) beganAsArray[id] = _beganAsArray.GetValueOrDefault(id, isArray);
+            if (values is not null) documents[name] = new(entry.CreateRevision, isArray, beganAsArray[id], values);
             else if (text.Length > 0 || entry.Version > 1 || !IsFolder(name, sorted)) texts.Add(name);
             foreach (var value in values ?? []) settings[value.Name] = value.Value;
             if (values is null || json == JsonSettings.AsSectionsAndText) settings[name] = text;
@@ -92,6 +92,7 @@ internal sealed class SettingNames(JsonSettings json)
 
         _documents = documents;
         _texts = texts;
+        _beganAsArray = beganAsArray;
         HasRefusedDocument = hasRefused;
         return settings;
     }
@@ -163,5 +164,5 @@ internal sealed class SettingNames(JsonSettings json)
 
     private readonly record struct Setting(string Name, string? Value, bool IsSection = false);
 
-    private sealed record Document(long CreatedAt, bool IsArray, List<Setting> Values);
+    private sealed record Document(long CreatedAt, bool IsArray, bool BeganAsArray, List<Setting> Values);
 }

@@ -58,6 +58,27 @@ public sealed class JsonSettingTests
         names.HasRefusedDocument.ShouldBe(isBroken);
     }
 
+    [Fact]
+    public void A_valid_value_replaces_one_of_any_type_as_in_a_new_replica()
+    {
+        string[] values =
+        [
+            "{\"On\": true}", "{}", "[1, 2]", "[]", "false", "0", "null", "off", "\"off\"", "", "[::1]:80", "[0,100)", "//server/share",
+            "{Timestamp:HH:mm} [{Level}] {Message:lj}", "Sale [beta]", "https://shop/{id}", "[{Level:u3}] \"{Message}\"",
+        ];
+        foreach (var json in Enum.GetValues<JsonSettings>())
+        {
+            foreach (var (old, next) in values.SelectMany(_ => values, (old, next) => (old, next)))
+            {
+                var running = new SettingNames(json);
+                Read(running, old);
+
+                Read(running, next).ShouldBe(Read(new(json), next), $"{next} over {old}");
+                running.HasRefusedDocument.ShouldBeFalse($"{next} over {old}");
+            }
+        }
+    }
+
     [Theory]
     [InlineData("", false)]
     [InlineData("", true)]
