@@ -20,8 +20,8 @@ public static class QuorumLockServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         HostedQuorum.AddTo(services);
-        services.TryAddSingleton(provider => new QuorumLocks(
-            store?.Invoke(provider) ?? provider.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumLocks)), options));
+        store ??= provider => provider.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumLocks));
+        HostedLocks.Add(services, store, options);
         services.TryAddSingleton<IDistributedLockProvider, QuorumDistributedLockProvider>();
         services.TryAddSingleton<IDistributedSemaphoreProvider, QuorumDistributedLockProvider>();
         services.TryAddSingleton<IDistributedReaderWriterLockProvider, QuorumDistributedLockProvider>();

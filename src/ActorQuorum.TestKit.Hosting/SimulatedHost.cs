@@ -71,6 +71,7 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
         services.RemoveAll<ILoggerProvider>().AddSingleton<ILoggerFactory>(new ProgramLoggers(program.Process));
         services.TryAddSingleton(program.Client);
         services.TryAddSingleton(provider => provider.GetRequiredService<QuorumClient>().Store);
+        HostedLocks.AddDefault(services);
         services.PostConfigure<HostOptions>(options =>
         {
             _startTimeout = options.StartupTimeout;

@@ -10,6 +10,7 @@ internal static class Program
     public static void Main(string[] args)
     {
         if (args is [nameof(StarvedPoolTests), var scenario, var connection]) StarvedPoolTests.RunChild(scenario, connection);
+        else if (args is [nameof(BusyPoolTests), var load, var cluster, var maxStall]) BusyPoolTests.RunChild(load, cluster, maxStall);
         else if (args is [['-', '-', ..], ..]) TestHostTests.RunService(args);
         else CostProgram.Run(args);
     }

@@ -4,7 +4,7 @@ namespace ActorQuorum.Locks;
 
 /// <summary>
 /// Renews a lease from a thread of its own, but only while the usual renewal is overdue because the thread pool is busy. A lease says that
-/// its holder can work, so this only bridges a stall of limited length.
+/// its holder can work, so this ends when the pool has stopped completing work for too long.
 /// </summary>
 internal sealed class BackupRenewal : IDisposable
 {
@@ -21,7 +21,7 @@ internal sealed class BackupRenewal : IDisposable
     private long _poolRenewedAt;
 
     /// <param name="urgentTime">A clock whose timers need no pool thread.</param>
-    /// <param name="maxStall">For how long it can replace the usual renewals.</param>
+    /// <param name="maxStall">For how long the lease is renewed while the pool completes no work.</param>
     /// <param name="renew">Makes one attempt, and reports its result. If it succeeds, it calls <see cref="StepInAfter"/>.</param>
     public BackupRenewal(TimeProvider urgentTime, TimeSpan maxStall, Action<Action<bool>> renew)
     {
@@ -33,7 +33,9 @@ internal sealed class BackupRenewal : IDisposable
         _poolTested = urgentTime.CreateTimer(_ => StepIn(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    public bool IsExhausted => _time.GetElapsedTime(Volatile.Read(ref _poolRenewedAt)) > _maxStall;
+    /// <summary>The pool is measured first, because that starts its sampling long before the result matters.</summary>
+    public bool IsPoolHung() =>
+        Scheduler.MeasurePoolStall() > _maxStall && _time.GetElapsedTime(Volatile.Read(ref _poolRenewedAt)) > _maxStall;
 
     public void OnPoolRenewed() => Volatile.Write(ref _poolRenewedAt, _time.GetTimestamp());
 

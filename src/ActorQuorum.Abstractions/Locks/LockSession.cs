@@ -57,6 +57,12 @@ internal sealed class LockSession : IAsyncDisposable
         Remove(key);
     });
 
+    /// <summary>Logs a lost lock, unless the application has ended the session, which releases its locks.</summary>
+    public void LogLoss(string name, string cause)
+    {
+        if (!_stop.IsCancellationRequested) Lease.Notify(() => _store.LogLostLock(name, cause));
+    }
+
     public bool IsHeld(ByteString key) => _heldKeys.Contains(key);
 
     /// <summary>Stops tracking a key that is known not to exist in the store.</summary>

@@ -130,6 +130,7 @@ internal sealed class LockTaker(QuorumStore store, QuorumLockOptions options, Fu
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused && e.Code == ErrorCode.NoSuchLease)
         {
+            await session.Lease.LoseAsync(RenewedLease.Gone).AnyContext();
             await session.Lease.DisposeAsync().AnyContext();
             return null;
         }

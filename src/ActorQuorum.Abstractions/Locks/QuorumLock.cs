@@ -14,11 +14,14 @@ public sealed class QuorumLock : IAsyncDisposable
     private readonly ByteString _key;
     private readonly CancellationTokenSource _lost = new();
     private readonly CancellationTokenRegistration _lostRegistration;
+    private readonly CancellationTokenRegistration _logRegistration;
     private int _isReleased;
+    private string? _lossCause;
 
     internal QuorumLock(LockSession session, string name, ByteString key, long fencingToken)
     {
         (_session, Name, _key, FencingToken) = (session, name, key, fencingToken);
+        _logRegistration = session.Lease.Lost.UnsafeRegister(static self => ((QuorumLock)self!).LogLoss(), this);
         _lostRegistration = session.Lease.CancelWhenLost(_lost);
         session.MarkHeld(key, ReportLoss);
     }
@@ -46,6 +49,9 @@ public sealed class QuorumLock : IAsyncDisposable
 
     /// <summary>Whether this process holds the lock. This is a local check that does not contact the cluster.</summary>
     public bool IsHeld => !Lost.IsCancellationRequested && Volatile.Read(ref _isReleased) == 0;
+
+    internal string LossCause => _lossCause
+        ?? (_session.Lease.IsValid ? "its key was deleted, or its lease was revoked" : _session.Lease.LossCause);
 
     internal ByteString Key => _key;
 
@@ -88,7 +94,14 @@ public sealed class QuorumLock : IAsyncDisposable
 
     private void ReportLoss()
     {
-        if (Volatile.Read(ref _isReleased) == 0) _session.Lease.SignalNow(_lost);
+        if (Volatile.Read(ref _isReleased) != 0) return;
+        LogLoss();
+        _session.Lease.SignalNow(_lost);
+    }
+
+    private void LogLoss()
+    {
+        if (Interlocked.CompareExchange(ref _lossCause, LossCause, null) is null) _session.LogLoss(Name, LossCause);
     }
 
     private bool TryBeginRelease() => Interlocked.Exchange(ref _isReleased, 1) == 0;
@@ -96,8 +109,11 @@ public sealed class QuorumLock : IAsyncDisposable
     private async Task<bool> ReleaseCoreAsync(CancellationToken cancellationToken)
     {
         ILockObserver.Current?.OnReleased(this);
+        _logRegistration.Unregister();
         await _lostRegistration.DisposeAsync().AnyContext();
-        return !_lost.IsCancellationRequested && _session.Lease.IsValid
+        var wasHeld = !_lost.IsCancellationRequested && _session.Lease.IsValid
             && await _session.DeleteAsync(_key, cancellationToken).AnyContext();
+        if (!wasHeld) LogLoss();
+        return wasHeld;
     }
 }

@@ -10,7 +10,10 @@ namespace ActorQuorum.Locks;
 /// </summary>
 internal sealed class RenewedLease : IAsyncDisposable
 {
-    private const string Gone = "its lease has expired or was revoked";
+    public const string Gone = "its lease has expired or was revoked";
+
+    private const string NoResponse = "no response to keep-alives";
+    private const string Hung = "the thread pool of this process is blocked, and has made no progress for longer than MaxStall";
     private const double RenewAfter = 1.0 / 3;
     private const double AtRiskAfter = 2.0 / 3;
     private const double OverdueAfterIntervals = 1.25;
@@ -39,6 +42,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     private bool _isLost;
     private bool _wasAtRisk;
     private volatile bool _isDisposing;
+    private volatile string? _failure;
 
     private RenewedLease(
         QuorumLeases leases, long id, TimeSpan timeToLive, long sentAt, TimeProvider time, ClusterStay? stay, TimeSpan maxStall)
@@ -113,7 +117,10 @@ internal sealed class RenewedLease : IAsyncDisposable
     public CancellationToken Lost => _lost.Token;
 
     /// <summary>Why the last keep-alive failed.</summary>
-    public string Reason { get; private set; } = "no response to keep-alives";
+    public string Reason => _failure ?? NoResponse;
+
+    /// <summary>Why the lease is no longer valid.</summary>
+    public string LossCause => _failure ?? "this process was paused or blocked, and sent no keep-alive in time";
 
     private bool IsInRealTime => _time == TimeProvider.System;
 
@@ -164,6 +171,14 @@ internal sealed class RenewedLease : IAsyncDisposable
         if (!SpinWait.SpinUntil(() => source.IsCancellationRequested, s_maxSignalWait)) _ = source.SignalAsync();
     }
 
+    /// <summary>Runs a callback like those of a holder's token, so that it needs no pool and cannot delay or fail the caller.</summary>
+    public void Notify(Action callback)
+    {
+        var source = new CancellationTokenSource();
+        source.Token.Register(callback);
+        Signal(source);
+    }
+
     /// <summary>Resets <see cref="AtRisk"/> and <see cref="WasAtRisk"/>, so that an outage in the past does not stop new work.</summary>
     public void ResetRisk()
     {
@@ -177,7 +192,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// <summary>Treats the lease as lost, and stops renewing it.</summary>
     public Task LoseAsync(string reason)
     {
-        lock (_gate) (Reason, _isLost) = (reason, true);
+        lock (_gate) (_failure, _isLost) = (reason, true);
         return Task.WhenAll(_atRisk.SignalAsync(), _lost.SignalAsync());
     }
 
@@ -224,8 +239,17 @@ internal sealed class RenewedLease : IAsyncDisposable
     private void RenewWithoutPool(Action<bool> done)
     {
         var begunAt = _time.GetTimestamp();
-        if (_backup!.IsExhausted) Reason = "the thread pool of this process has been blocked for too long";
-        else if (IsValid) _leases.KeepAliveWithoutPool(Id, RenewInterval, OnAnswer);
+        if (!IsValid) return;
+        if (_backup!.IsPoolHung())
+        {
+            // The pool can still recover before the lease is lost.
+            _failure = Hung;
+            done(false);
+            return;
+        }
+
+        _failure ??= NoResponse;
+        _leases.KeepAliveWithoutPool(Id, RenewInterval, OnAnswer);
 
         void OnAnswer(bool? exists)
         {
@@ -235,7 +259,7 @@ internal sealed class RenewedLease : IAsyncDisposable
             if (exists != false) return;
 
             // The timers cancel the tokens without the pool.
-            Reason = Gone;
+            _failure = Gone;
             lock (_gate) _isLost = true;
             _atRisk.CancelAfter(TimeSpan.Zero);
             _lost.CancelAfter(TimeSpan.Zero);
@@ -252,6 +276,7 @@ internal sealed class RenewedLease : IAsyncDisposable
             await Task.Delay(pause, _time, _stop.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             if (!IsValid) return;
             var sentAt = _time.GetTimestamp();
+            _failure ??= NoResponse;
             try
             {
                 using var timeout = new CancellationTokenSource(_timeToLive * RenewAfter, _time);
@@ -271,7 +296,7 @@ internal sealed class RenewedLease : IAsyncDisposable
             catch (QuorumException e)
             {
                 pause = retries.Next();
-                Reason = e.Message;
+                _failure = e.Message;
             }
             catch (OperationCanceledException)
             {
@@ -287,6 +312,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         {
             if (!IsValid) return false;
             _wasAtRisk = WasAtRisk;
+            _failure = null;
             _sentAt = Math.Max(_sentAt, sentAt);
             SetTimers();
         }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics;
 using System.Text.Unicode;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
@@ -27,6 +28,10 @@ public sealed class QuorumStore
 
     /// <summary>The caller whose permissions are checked.</summary>
     internal Caller Caller { get; init; } = Caller.Process;
+
+    /// <summary>Gets the name of each lost lock, and the cause. A host or a node replaces the default with its own log.</summary>
+    internal Action<string, string> LogLostLock { get; set; } =
+        static (name, cause) => Trace.TraceWarning($"The lock {name} was lost: {cause}");
 
     private byte[]? IdempotencyKey { get; init; }
 

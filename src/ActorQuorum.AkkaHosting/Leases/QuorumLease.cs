@@ -160,7 +160,7 @@ public sealed class QuorumLease : Lease
         _gate.Release();
         if (!isOurs) return;
         if (pause > TimeSpan.Zero) await Task.Delay(pause, _time).AnyContext();
-        onLost(new LeaseException($"the lease {Settings.LeaseName} was lost, because it could not be renewed in time"));
+        onLost(new LeaseException($"the lease {Settings.LeaseName} was lost: {lostLock.LossCause}"));
     }
 
     private async Task<bool> ReleaseAsync(CancellationTokenSource release, Task gateEntered)

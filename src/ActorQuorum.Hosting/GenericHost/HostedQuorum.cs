@@ -37,8 +37,8 @@ internal sealed class HostedQuorum(IServiceCollection registrations, IServicePro
         $"{user} needs a client or a node. Add builder.AddQuorumClient(\"quorum\") or services.AddActorQuorum(...).");
 
     /// <inheritdoc cref="GetClient"/>
-    public QuorumStore GetStore(string user) =>
-        (services.GetService<IQuorumNode>() ?? Node) is { } node ? new(node) : GetClient(user).Store;
+    public QuorumStore GetStore(string user) => HostedLocks.LogLosses(
+        (services.GetService<IQuorumNode>() ?? Node) is { } node ? new(node) : GetClient(user).Store, services);
 }
 
 /// <summary>The settings of a host's client, for those who need one before the host is built.</summary>

@@ -83,7 +83,6 @@ internal sealed class LockLeadership(
             await Task.Delay(Timeout.InfiniteTimeSpan, leading.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         leaderships.TryRemove(held, out _);
         if (stepAside is not null) log.LogWarning("This replica releases the lock {Lock}, because its service keeps failing", name);
-        else if (!stop.IsCancellationRequested) log.LogWarning("The lock {Lock} was lost, so this replica waits for it again", name);
         return stepAside?.Pause ?? TimeSpan.Zero;
     }
 }

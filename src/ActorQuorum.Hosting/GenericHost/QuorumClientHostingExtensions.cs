@@ -1,6 +1,7 @@
 using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.GenericHost;
+using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -11,7 +12,7 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds a client of a cluster to an application that uses the generic host.</summary>
 public static class QuorumClientHostingExtensions
 {
-    /// <summary>Adds <see cref="QuorumClient"/> and its <see cref="QuorumStore"/> as singletons.</summary>
+    /// <summary>Adds <see cref="QuorumClient"/>, its <see cref="QuorumStore"/> and <see cref="QuorumLocks"/> as singletons.</summary>
     /// <param name="builder">The host's builder.</param>
     /// <param name="connection">The name of an entry in <c>ConnectionStrings</c>, or a connection string.</param>
     /// <returns>The same builder.</returns>
@@ -56,7 +57,7 @@ public static class QuorumClientHostingExtensions
         return Add(services, TestQuorum.FindClient() ?? Follow(() => Read(section)), from => Read(from.GetSection(section.Path)));
     }
 
-    /// <summary>Adds <see cref="QuorumClient"/> and its <see cref="QuorumStore"/> as singletons.</summary>
+    /// <summary>Adds <see cref="QuorumClient"/>, its <see cref="QuorumStore"/> and <see cref="QuorumLocks"/> as singletons.</summary>
     /// <param name="services">The service collection.</param>
     /// <param name="options">The settings.</param>
     /// <returns>The same service collection.</returns>
@@ -82,9 +83,11 @@ public static class QuorumClientHostingExtensions
         services.AddSingleton(provider =>
         {
             added.AttachLogger(provider);
-            return new QuorumClient(added.Final);
+            var client = new QuorumClient(added.Final);
+            HostedLocks.LogLosses(client.Store, provider);
+            return client;
         });
-        HostedQuorum.AddTo(services);
+        HostedLocks.AddDefault(services);
         services.TryAddSingleton(provider => provider.GetRequiredService<HostedQuorum>().GetStore(nameof(QuorumStore)));
         return services;
     }

@@ -42,6 +42,7 @@ internal sealed class SimulatedProcess
     private readonly Func<TimeSpan>? _maxTurnDelay;
     private TimeSpan _pausedUntil;
     private TimeSpan _blockedUntil;
+    private TimeSpan? _busyUntil;
     private (ActorPath? Actor, TimeSpan Until) _stall;
 
     /// <summary>Starts a process without an actor system.</summary>
@@ -107,6 +108,9 @@ internal sealed class SimulatedProcess
     /// <summary>The end of the last pause.</summary>
     public TimeSpan PausedUntil => Host is { } host && host._pausedUntil > _pausedUntil ? host._pausedUntil : _pausedUntil;
 
+    /// <summary>The time since the backlog of <see cref="FloodPool"/> last made progress.</summary>
+    public TimeSpan PoolStall => _busyUntil > _simulation.Now ? TimeSpan.Zero : (_simulation.Now - _busyUntil) ?? TimeSpan.MaxValue;
+
     /// <summary>Why the process stopped itself, or null.</summary>
     public Exception? Failure => Lifetime.Failure;
 
@@ -135,6 +139,9 @@ internal sealed class SimulatedProcess
 
     /// <summary>Defers the tasks and timers of this process. Unlike a pause, it does not affect the processes inside this one.</summary>
     public void BlockPool(TimeSpan duration) => _blockedUntil = _simulation.Now + duration;
+
+    /// <summary>Like <see cref="BlockPool"/>, but the tasks and timers wait behind a backlog whose items keep completing.</summary>
+    public void FloodPool(TimeSpan duration) => _busyUntil = _blockedUntil = _simulation.Now + duration;
 
     /// <summary>Lets new work run again. Work that was already deferred still waits, like a timer that fires late.</summary>
     public void EndPause() => _pausedUntil = _simulation.Now;

@@ -53,6 +53,7 @@ public static class QuorumServiceCollectionExtensions
         FollowerProbeLogger.AddTo(services);
         services.AddSingleton<IQuorumNode>(provider => provider.GetRequiredService<QuorumNode>());
         services.TryAddSingleton<QuorumStore>(provider => provider.GetRequiredService<QuorumNode>().Store);
+        HostedLocks.AddDefault(services);
         services.AddSingleton<IHostedService>(provider => new QuorumService(provider.GetRequiredService<QuorumNode>(), builder, provider));
         return services;
     }

@@ -32,7 +32,7 @@ public sealed partial class QuorumNode
     public IReadOnlyList<MemberInfo> Members => Status.Members;
 
     /// <summary>The key-value store.</summary>
-    public QuorumStore Store => _store ??= new(this);
+    public QuorumStore Store => _store ??= new(this) { LogLostLock = (name, cause) => HostedLocks.LogLoss(_services.Logger, name, cause) };
 
     /// <summary>The leases. When a lease is not renewed in time, its keys are deleted.</summary>
     public QuorumLeases Leases => _leases ??= new(this);
@@ -160,7 +160,7 @@ public sealed partial class QuorumNode
     async Task IEmbeddedNode.WhileLeadingAsync(
         Func<LeaderTerm, CancellationToken, Task> work, TimeSpan maxStall, CancellationToken cancellationToken)
     {
-        using var stalls = new StallWatch(maxStall, () => IsLeader, () => _instance.Actors.HandOver(default));
+        using var stalls = new StallWatch(maxStall, () => IsLeader, () => _instance.Actors.HandOver(default), _services.Logger);
         await WhileLeadingAsync((role, leading) => work(new(role.Term), leading), cancellationToken).ConfigureAwait(false);
     }
 

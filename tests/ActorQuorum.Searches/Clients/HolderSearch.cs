@@ -47,15 +47,19 @@ internal sealed class HolderSearch
     {
         var options = new QuorumLockOptions { TimeToLive = TimeSpan.FromSeconds(_ttl), MaxStall = TimeSpan.FromSeconds(MaxStallSeconds) };
         var locks = _holder.Run(async _ => new QuorumLocks(_store, options));
+        List<string> logged = [];
+        _store.LogLostLock = (name, _) => logged.Add(name);
         var count = Random.Pick(2, HeldKeys.MaxWatches + 8);
         _held = _holder.Run(_ => Task.WhenAll(Enumerable.Range(0, count).Select(number => locks.AcquireAsync($"{round}/{number}"))));
         _lost = _holder.Run(async _ => Array.ConvertAll(_held, held => held.Lost));
         _lease = _holder.Run(_ => locks.GetSessionAsync()).Lease;
         Wait(Random.NextDouble() * Random.Pick(2, 30));
-        Random.Pick<Action>(BridgeStall, StallTooLong, LoseKeys, LoseKeys, CutOff, KeepKey)();
+        Random.Pick<Action>(BridgeStall, StayBusy, Pause, StallTooLong, LoseKeys, LoseKeys, CutOff, KeepKey)();
+        var lostNames = _held.Where((_, number) => _lost[number].IsCancellationRequested).Select(held => held.Name).ToList();
         _holder.Run(async _ => await locks.DisposeAsync());
         Wait(0.1);
         (CountLost(), IsStored(_held[0].Key.Memory)).ShouldBe((count, false));
+        logged.ShouldBe(lostNames, ignoreOrder: true, "each loss is logged once, and no release is");
     }
 
     private void BridgeStall()
@@ -65,6 +69,20 @@ internal sealed class HolderSearch
         _holder.Link.CutUntil = _cluster.Now + TimeSpan.FromSeconds(Random.Pick(0, 2));
         Wait(MaxStallSeconds + _ttl);
         (CountLost(), IsStored(_held[0].Key.Memory)).ShouldBe((0, true));
+    }
+
+    private void StayBusy()
+    {
+        _holder.Process.FloodPool(TimeSpan.FromSeconds(2 * MaxStallSeconds));
+        Wait((2 * MaxStallSeconds) + _ttl);
+        (CountLost(), IsStored(_held[0].Key.Memory)).ShouldBe((0, true));
+    }
+
+    private void Pause()
+    {
+        _cluster.Pause(_holder, TimeSpan.FromSeconds(_ttl + 2));
+        Wait(_ttl + 3);
+        _holder.Run(_ => _held[0].ReleaseAsync()).ShouldBeFalse("a pause beyond the TTL loses the lock");
     }
 
     private void StallTooLong()

@@ -1,0 +1,54 @@
+using ActorQuorum.Locks;
+using ActorQuorum.Stores;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.GenericHost;
+
+/// <summary>Connects <see cref="QuorumLocks"/> to a host's dependency injection and log.</summary>
+internal static class HostedLocks
+{
+    private static readonly ServiceDescriptor s_default = ServiceDescriptor.Singleton(
+        provider => new QuorumLocks(provider.GetRequiredService<HostedQuorum>().GetStore(nameof(QuorumLocks))));
+
+    public static void AddDefault(IServiceCollection services)
+    {
+        HostedQuorum.AddTo(services);
+        services.TryAdd(s_default);
+    }
+
+    /// <summary>Replaces the default registration, but not one that the application has made.</summary>
+    public static void Add(IServiceCollection services, Func<IServiceProvider, QuorumStore> store, QuorumLockOptions? options)
+    {
+        services.Remove(s_default);
+        services.TryAddSingleton(provider => new QuorumLocks(LogLosses(store(provider), provider), options));
+    }
+
+    /// <summary>The logger is resolved only after a loss, because a logger provider can itself depend on the store.</summary>
+    public static QuorumStore LogLosses(QuorumStore store, IServiceProvider services)
+    {
+        var fallback = store.LogLostLock;
+        store.LogLostLock = (name, cause) =>
+        {
+            if (FindLogger(services) is { } logger) LogLoss(logger, name, cause);
+            else fallback(name, cause);
+        };
+        return store;
+    }
+
+    public static void LogLoss(ILogger logger, string name, string cause) =>
+        logger.LogWarning("The lock {Lock} was lost: {Cause}", name, cause);
+
+    private static ILogger<QuorumLocks>? FindLogger(IServiceProvider services)
+    {
+        try
+        {
+            return services.GetService<ILogger<QuorumLocks>>();
+        }
+        catch (ObjectDisposedException)
+        {
+            return null; // The lock has outlived its host.
+        }
+    }
+}

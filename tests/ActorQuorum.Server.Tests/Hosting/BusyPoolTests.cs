@@ -1,0 +1,87 @@
+using System.Globalization;
+using ActorQuorum.GenericHost;
+using ActorQuorum.Locks;
+using ActorQuorum.Server.Tests.Clients;
+using ActorQuorum.Tests.ActorSystems;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace ActorQuorum.Server.Tests.Hosting;
+
+/// <summary>Replicas in child processes hold a lock, run a leader service and lead a node, while a job fills their thread pool.</summary>
+public sealed class BusyPoolTests
+{
+    private const string Kept = "lock lost: False, service stopped: False, losses logged: 0, node gives way: False";
+    private const string Lost = "lock lost: True, service stopped: True, losses logged: 2, node gives way: True";
+
+    [Fact]
+    [Trait("Length", "long")]
+    public async Task A_busy_replica_keeps_its_locks_and_a_hung_one_gives_way()
+    {
+        await using var served = await ServedNode.StartAsync();
+        string[] busy = ["short-items", "long-items", "nested-items"];
+        string[] hung = ["hung", "hung-with-trickle", "sync-over-async"];
+
+        var outcomes = await Task.WhenAll(busy.Concat(hung).Select(async load =>
+        {
+            await using var child = new ChildProcess(
+                [typeof(Program).Assembly.Location, nameof(BusyPoolTests), load, served.Connection, "00:00:12"]);
+            await child.WaitForExitAsync();
+            return $"{load}: {child.Output}{child.Errors}";
+        }));
+
+        outcomes.ShouldBe([.. busy.Select(load => $"{load}: {Kept}"), .. hung.Select(load => $"{load}: {Lost}")]);
+    }
+
+    internal static void RunChild(string load, string connection, string maxStall)
+    {
+        var options = new QuorumLockOptions { MaxStall = TimeSpan.Parse(maxStall, CultureInfo.InvariantCulture) };
+        var log = new RecordingLoggers();
+        var leading = new TaskCompletionSource<CancellationToken>();
+        var app = Replica.StartAsync(connection, builder => builder.Services
+            .AddSingleton(leading).AddQuorumLocks(options: options).AddLeaderHostedService<Job>($"leader-{load}", options), log).Result;
+        var locks = app.Get<QuorumLocks>();
+        var lost = locks.AcquireAsync(load).Result.Lost;
+        var stopping = leading.Task.Result;
+        var node = QuorumNode.StartLocalAsync(loggers: log).Result;
+        node.IsLeader.ShouldBeTrue();
+        _ = ((IEmbeddedNode)node).WhileLeadingAsync((_, _) => Task.CompletedTask, options.MaxStall, default);
+
+        // Without the pool, a lease is renewed every 2.5 s, so this many renewals outlast the limit and the TTL.
+        var renewalsLeft = (int)((options.MaxStall + options.TimeToLive).TotalSeconds / 2.5) + 3;
+        locks.GetSessionAsync().Result.Lease.Extended += () => Interlocked.Decrement(ref renewalsLeft);
+        Fill(load);
+        while (Volatile.Read(ref renewalsLeft) > 0 && !lost.WaitHandle.WaitOne(100)) continue;
+        if (lost.IsCancellationRequested) SpinWait.SpinUntil(() => Describe() == Lost, Eventually.Deadline);
+        Console.WriteLine(Describe());
+        Environment.Exit(0);
+
+        string Describe() => $"lock lost: {lost.IsCancellationRequested}, service stopped: {stopping.IsCancellationRequested}, "
+            + $"losses logged: {log.Warnings.Count(line => line.Contains("was lost: the thread pool"))}, "
+            + $"node gives way: {log.Has("is transferring its leadership, because the thread pool")}";
+    }
+
+    /// <summary>The items sleep in place of synchronous I/O.</summary>
+    private static void Fill(string load) => Queue(number =>
+    {
+        if (load == "short-items") Thread.Sleep(100);
+        else if (load == "long-items") Thread.Sleep(5000);
+        else if (load == "nested-items") Queue(_ => Thread.Sleep(100), count: 2000);
+        else if (load == "sync-over-async") new TaskCompletionSource().Task.Wait();
+        else if (load == "hung" || number % 20 == 0) Thread.Sleep(Timeout.Infinite);
+    });
+
+    private static void Queue(Action<int> item, int count = 100_000)
+    {
+        foreach (var number in Enumerable.Range(0, count)) _ = Task.Run(() => item(number));
+    }
+
+    private sealed class Job(TaskCompletionSource<CancellationToken> leading) : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            leading.TrySetResult(stoppingToken);
+            return Task.Delay(Timeout.Infinite, stoppingToken);
+        }
+    }
+}
