@@ -50,6 +50,24 @@ internal sealed class HandlerSearch(Random random)
         Should.Throw<MissingProcessorException>(() => store.Apply(1, ProcessFields.Encode("other", default)));
         FailOnOneMachine();
         ReadLargeRange();
+        foreach (var keys in new[] { random.Next(1000), 1000, random.Next(1001, 2000) }) ReadWithoutLimit(keys);
+    }
+
+    /// <summary>A draft gets every key. A command without an outcome keeps its earlier result, and reports a truncation.</summary>
+    private static void ReadWithoutLimit(int keys)
+    {
+        var isReported = false;
+        ProcessorHandler count = (transaction, _) =>
+        {
+            for (var i = 0; i < keys; i++) transaction.Put($"{i}", "");
+            return $"{transaction.Range(StoreRange.All).Count}";
+        };
+        var store = new KeyValueStore(processors: new([new("p", count)]) { OnRangeTruncated = (_, _) => isReported = true }).Load();
+        var command = ProcessFields.Encode("p", default);
+        new ProcessorDraft(store.View.Index, 1, store.Handlers).Evaluate(ProcessFields.Of(command), 1).Result.ToStringUtf8()
+            .ShouldBe($"{keys}", "a draft reads every key");
+        Encoding.UTF8.GetString(store.Apply(1, command).Payload.Span).ShouldBe($"{Math.Min(keys, 1000)}", "an old entry keeps its result");
+        isReported.ShouldBe(keys > 1000, $"only a truncated range is reported, and this one has {keys} keys");
     }
 
     /// <summary>A lack of memory differs between members, so only the leader's draft may turn it into a result.</summary>

@@ -4,7 +4,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Auth;
 
-/// <summary>A member with a new disk passes through the cluster's past. A processor holds it there.</summary>
+/// <summary>A member with a new disk passes through the cluster's past. A gate holds it there.</summary>
 [Trait("Length", "medium")]
 public sealed class NewDiskTests
 {
@@ -16,31 +16,24 @@ public sealed class NewDiskTests
     [InlineData("password", 14, 3)]
     public async Task A_member_that_catches_up_admits_nobody_whom_its_leader_refuses(string change, int earlyCode, int finalCode)
     {
-        using var gate = new ManualResetEventSlim();
-        var reached = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var cluster = await InMemoryCluster.StartAsync(
-            3, builder => builder.AddProcessor("gate", (_, payload) => payload), electionTimeout: TimeSpan.FromSeconds(2));
+        using var gate = new ApplyGate();
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));
         var leader = await cluster.LeaderAsync();
         await Eventually.ShouldBeAsync(() => cluster.Nodes.All(node => node.Status.CanVote), "all members vote");
         var name = cluster.Nodes.First(node => node != leader).Status.Self.Name;
         await cluster[name].DisposeAsync();
         if (change == "password") await leader.EnableAuthAsync();
         await leader.Store.PutAsync("k", "secret");
-        await leader.EnqueueAsync("gate");
+        await ApplyGate.WriteEntryAsync(leader);
         if (change == "enable") await leader.EnableAuthAsync();
         if (change == "password") await leader.SetPasswordAsync("new");
 
-        var member = await cluster.StartAsync(name, builder => builder.AddProcessor("gate", (_, payload) =>
-        {
-            reached.TrySetResult();
-            gate.Wait(Eventually.Deadline);
-            return payload;
-        }));
+        var member = await cluster.StartAsync(name, gate.Install);
         await using var server = await ServerRig.StartAsync(member, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
-        await reached.Task.InTime();
+        await gate.Reached.InTime();
         var early = await client.CallAsync(ServerRig.Range, s_range);
-        gate.Set();
+        gate.Open();
         await member.Store.GetAsync("k").InTime();
 
         early.Code.ShouldBe(earlyCode);

@@ -12,13 +12,12 @@ using Microsoft.Extensions.Hosting;
 
 namespace ActorQuorum.Server.Tests.Http;
 
-/// <summary>A restarted node whose replay stops at a processor until the test lets it go on.</summary>
+/// <summary>A restarted node whose replay stops at a gate until the test lets it go on.</summary>
 public sealed class StartingNodeTests : IDisposable
 {
     private const string Progress = "n1 is starting: it has replayed ";
 
-    private readonly ManualResetEventSlim _gate = new(initialState: true);
-    private readonly SemaphoreSlim _reached = new(0);
+    private readonly ApplyGate _gate = new();
     private readonly NodeOptions _options = new()
     {
         Name = "n1", ClusterName = "start", Members = [new("n1", Loopback.FreeAddress(), Loopback.FreeAddress())],
@@ -30,7 +29,6 @@ public sealed class StartingNodeTests : IDisposable
     public void Dispose()
     {
         _gate.Dispose();
-        _reached.Dispose();
         Directory.Delete(_options.DataDirectory, recursive: true);
     }
 
@@ -38,10 +36,10 @@ public sealed class StartingNodeTests : IDisposable
     public async Task The_start_of_a_node_returns_after_the_replay()
     {
         await WriteLogAsync();
-        var start = QuorumNode.StartAsync(_options, AddGate);
-        await _reached.WaitAsync().InTime();
+        var start = QuorumNode.StartAsync(_options, _gate.Install);
+        await _gate.Reached.InTime();
         var hasReturnedEarly = start.IsCompleted;
-        _gate.Set();
+        _gate.Open();
 
         await using var node = await start.InTime();
         hasReturnedEarly.ShouldBeFalse();
@@ -55,14 +53,14 @@ public sealed class StartingNodeTests : IDisposable
         await WriteLogAsync();
         LimitOptions limits = new() { RequestTimeout = TimeSpan.FromMilliseconds(200) };
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddActorQuorum(_options with { Limits = limits }, AddGate).AddHealthChecks().AddActorQuorum();
+        builder.Services.AddActorQuorum(_options with { Limits = limits }, _gate.Install).AddHealthChecks().AddActorQuorum();
         using var host = builder.Build();
         var node = host.Services.GetRequiredService<QuorumNode>();
         var start = host.StartAsync();
         await using var server = await ServerRig.StartAsync(node, Address, limits);
         try
         {
-            await _reached.WaitAsync().InTime();
+            await _gate.Reached.InTime();
             await Eventually.ShouldBeAsync(
                 () => node.Status.Problems is [var only] && only.Description.StartsWith(Progress, StringComparison.Ordinal), "it replays");
 
@@ -75,7 +73,7 @@ public sealed class StartingNodeTests : IDisposable
         }
         finally
         {
-            _gate.Set();
+            _gate.Open();
         }
 
         await start.InTime();
@@ -165,21 +163,9 @@ public sealed class StartingNodeTests : IDisposable
 
     private async Task WriteLogAsync()
     {
-        await using (var node = await QuorumNode.StartAsync(_options, AddGate))
-        {
-            for (var i = 0; i < 5; i++) await node.Store.PutAsync("large", new byte[1 << 20]);
-            await node.EnqueueAsync("gate");
-            await node.Store.PutAsync("last", "");
-        }
-
-        await _reached.WaitAsync().InTime();
-        _gate.Reset();
+        await using var node = await QuorumNode.StartAsync(_options);
+        for (var i = 0; i < 5; i++) await node.Store.PutAsync("large", new byte[1 << 20]);
+        await ApplyGate.WriteEntryAsync(node);
+        await node.Store.PutAsync("last", "");
     }
-
-    private void AddGate(QuorumBuilder builder) => builder.AddProcessor("gate", (_, payload) =>
-    {
-        _reached.Release();
-        _gate.Wait(Eventually.Deadline);
-        return payload;
-    });
 }

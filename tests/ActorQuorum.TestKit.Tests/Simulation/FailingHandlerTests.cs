@@ -21,7 +21,7 @@ public sealed class FailingHandlerTests
         var leader = _rig.Leader;
         var requests = Array.ConvertAll(["1", "100", "2"], payload => Cluster.Enqueue(leader, "add", payload, timeoutSeconds: 7));
         string[] meanwhile = [];
-        When(leader, "100", () => meanwhile = [.. requests.Select(_rig.Await), _rig.Call(leader, "4"), .. Problems(leader)]);
+        _rig.When(leader, "100", () => meanwhile = [.. requests.Select(_rig.Await), _rig.Call(leader, "4"), .. Problems(leader)]);
 
         _rig.Settle();
 
@@ -33,15 +33,68 @@ public sealed class FailingHandlerTests
     }
 
     [Fact]
-    public void A_handler_that_hangs_on_a_follower_holds_it_up_only_once()
+    public void A_command_that_hangs_twice_is_rejected_for_a_minute_without_another_call()
+    {
+        var leader = _rig.Leader;
+        List<string> retries = [];
+        string[] others = [];
+        var calls = 0;
+        _rig.When(leader, "100", () =>
+        {
+            if (++calls > 2) return;
+            Cluster.RunFor(TimeSpan.FromSeconds(7));
+            if (calls == 1)
+            {
+                _rig.Call(leader, "100");
+                return;
+            }
+
+            retries.AddRange(Enumerable.Range(0, 10).Select(_ => _rig.Call(_rig.Follower, "100")));
+            var otherPayload = _rig.Call(leader, "1");
+            Cluster.RunFor(TimeSpan.FromMinutes(1));
+            others = [otherPayload, _rig.Call(leader, "100")];
+        });
+
+        _rig.Call(leader, "100").ShouldContain("did not return");
+
+        retries.Distinct().ShouldHaveSingleItem().ShouldContain("with the same payload");
+        others.ShouldBe(["1", "101"]);
+        calls.ShouldBe(3);
+    }
+
+    [Fact]
+    public void A_command_that_hangs_only_once_can_be_retried()
+    {
+        var (calls, retry) = (0, "");
+        _rig.When(_rig.Leader, "100", () =>
+        {
+            if (++calls > 1) return;
+            Cluster.RunFor(TimeSpan.FromSeconds(7));
+            retry = _rig.Call(_rig.Leader, "100");
+        });
+
+        _rig.Call(_rig.Leader, "100").ShouldContain("did not return");
+
+        retry.ShouldBe("100");
+    }
+
+    [Fact]
+    public void A_handler_that_hangs_on_a_follower_is_reported_and_not_called_again()
     {
         var follower = _rig.Follower;
         string[] meanwhile = [];
-        When(follower, "1", () => meanwhile = [_rig.Call(follower, "1"), _rig.Call(follower, "1"), .. Problems(follower)]);
+        _rig.When(follower, "1", () =>
+        {
+            Cluster.RunFor(TimeSpan.FromSeconds(7));
+            meanwhile = [_rig.Call(follower, "1"), _rig.Call(follower, "1"), .. Problems(follower)];
+            _rig.Settle();
+        });
 
         _rig.Call(follower, "1").ShouldBe("1");
+        _rig.Settle();
 
         meanwhile.ShouldBe(["2", "3", "processor-hangs"]);
+        _rig.PayloadsOn(follower).ShouldBe(["1"]);
     }
 
     [Theory]
@@ -126,7 +179,7 @@ public sealed class FailingHandlerTests
         var node = _rig.Leader;
         var plain = ProcessFields.Encode("add", "100"u8).Span;
         var command = hasKey ? WriteEnvelope.AddKey(plain, "key"u8) : WriteEnvelope.AddNumber(plain, new(Session: 7, 0, 0, Since: 1));
-        When(node, "100", () => Cluster.Crash(node, CrashMode.ProcessOnly));
+        _rig.When(node, "100", () => Cluster.Crash(node, CrashMode.ProcessOnly));
         string Send() => _rig.Await(Cluster.Send(node, RequestKind.Command, Consistency.Linearizable, command));
         Send().ShouldBe("n1 is gone");
 
@@ -143,7 +196,7 @@ public sealed class FailingHandlerTests
     public void A_follower_gets_past_the_calls_that_end_its_process(int commands, int expectedCrashes)
     {
         var follower = _rig.Follower;
-        When(follower, "1", () => Cluster.Crash(follower, CrashMode.ProcessOnly));
+        _rig.When(follower, "1", () => Cluster.Crash(follower, CrashMode.ProcessOnly));
         for (var sent = 0; sent < commands; sent++) _rig.Call(_rig.Leader, "1");
         _rig.Settle();
 
@@ -156,19 +209,4 @@ public sealed class FailingHandlerTests
         follower.Content["sum"].ShouldBe($"{commands}");
         Problems(follower).ShouldBe(["processor-crashed"]);
     }
-
-    /// <summary>The thread of a simulated process cannot advance the time.</summary>
-    private static void RunOutside(Action action)
-    {
-        var thread = new Thread(() => Record.Exception(action));
-        thread.Start();
-        thread.Join();
-    }
-
-    private void When(SimulatedNode where, string payload, Action action) => _rig.Handler = (node, store, number) =>
-    {
-        var sum = Add(store, number);
-        if (node == where && number == payload) RunOutside(action);
-        return sum;
-    };
 }

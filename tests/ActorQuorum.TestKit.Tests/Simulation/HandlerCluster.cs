@@ -6,15 +6,16 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
 /// <summary>A cluster with one processor, whose handler a test can replace.</summary>
-internal sealed class HandlerCluster
+internal sealed class HandlerCluster : ILogger
 {
     public HandlerCluster(int nodes = 3, CommandSet? release = null, Func<NodeOptions, NodeOptions>? configure = null)
     {
-        Cluster = new(release ?? CommandSet.Current, nodes, seed: 1, configure, build: builder => builder.AddProcessor("add", Handle));
+        Cluster = new(release ?? CommandSet.Current, nodes, seed: 1, configure, this, builder => builder.AddProcessor("add", Handle));
         Cluster.RunUntilLeader();
         Settle();
     }
@@ -23,7 +24,11 @@ internal sealed class HandlerCluster
 
     public Func<SimulatedNode, ProcessorTransaction, Bytes, Bytes> Handler { get; set; } = (_, store, payload) => Add(store, payload);
 
+    public ProcessorHandler Model { get; set; } = Add;
+
     public List<(SimulatedNode Node, string Payload)> Calls { get; } = [];
+
+    public List<string> Warnings { get; } = [];
 
     public SimulatedNode Leader => Cluster.Leader!;
 
@@ -42,6 +47,24 @@ internal sealed class HandlerCluster
 
     public static string[] Problems(SimulatedNode node) =>
         [.. node.Actors!.View.Status.GetOwnProblems().Select(problem => problem.Kind)];
+
+    /// <summary>The thread of a simulated process cannot advance the time.</summary>
+    public static void RunOutside(Action action)
+    {
+        var thread = new Thread(() => Record.Exception(action));
+        thread.Start();
+        thread.Join();
+    }
+
+    /// <summary>Blocks the matching calls while the action runs. Assert afterwards, because the action's exceptions are lost.</summary>
+    public void When(SimulatedNode where, string payload, Action action) => Handler = (node, store, number) =>
+    {
+        var sum = Add(store, number);
+        if (node == where && number == payload) RunOutside(action);
+        return sum;
+    };
+
+    public string[] PayloadsOn(SimulatedNode node) => [.. Calls.Where(call => call.Node == node).Select(call => call.Payload)];
 
     /// <summary>Returns the handler's result, or the text of the error.</summary>
     public string Call(SimulatedNode node, string payload) => Await(Cluster.Enqueue(node, "add", payload, timeoutSeconds: 7));
@@ -65,10 +88,20 @@ internal sealed class HandlerCluster
         Cluster.RunUntilConverged();
     }
 
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+
+    void ILogger.Log<TState>(
+        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+    {
+        if (logLevel >= LogLevel.Warning) Warnings.Add($"{formatter(state, exception)} {exception?.Message}");
+    }
+
     /// <summary>The simulator's model of the log calls the handler too, on no node.</summary>
     private Bytes Handle(ProcessorTransaction store, Bytes payload)
     {
-        if (Cluster.Nodes.FirstOrDefault(node => node.Process == SimulatedProcess.Running) is not { } node) return Add(store, payload);
+        if (Cluster.Nodes.FirstOrDefault(node => node.Process == SimulatedProcess.Running) is not { } node) return Model(store, payload);
         Calls.Add((node, payload.ToString()));
         return Handler(node, store, payload);
     }

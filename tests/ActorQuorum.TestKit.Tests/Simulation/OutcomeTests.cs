@@ -50,6 +50,7 @@ public sealed class OutcomeTests
         _rig.Call(broken, "5").ShouldBe("5");
 
         broken.Content["sum"].ShouldBe("5");
+        _rig.Settle();
         Problems(broken).ShouldBe(["processor-differs"]);
         Problems(_rig.Leader).ShouldBeEmpty();
     }

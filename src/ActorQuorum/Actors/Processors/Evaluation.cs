@@ -26,7 +26,7 @@ internal sealed class Evaluation(
 
     private const int MinPartBytes = 256;
 
-    /// <summary>A follower's caller waits for the handlers twice, unless that would take more than this part of its time.</summary>
+    /// <summary>Older followers compare before they respond, unless that would take more than this part of a request's time.</summary>
     private const double MaxWaitFraction = 0.8;
 
     /// <summary>No further handler starts after this time.</summary>
@@ -48,6 +48,8 @@ internal sealed class Evaluation(
 
     /// <summary>The commands for the log.</summary>
     public List<ReadOnlyMemory<byte>> Parts { get; private set; } = [];
+
+    public bool IsUrgent => true;
 
     public void Run()
     {
@@ -101,6 +103,7 @@ internal sealed class Evaluation(
         var name = fields.Name;
         var call = Identify(command);
         if (thread.CountHungCalls(name) >= HandlerThread.MaxHungCalls) return Fail(ProcessorRefusal.KeepsHanging(name, node.Name));
+        if (thread.HangsRepeatedly(name, fields.Payload)) return Fail(ProcessorRefusal.CommandHangs(name, node.Name));
         if (thread.Note.FatalCalls.Contains(call) && context.Now < s_fatalCallTime)
         {
             thread.Problems.OnCrashed(name);
@@ -110,7 +113,7 @@ internal sealed class Evaluation(
         try
         {
             thread.Note.Begin(call);
-            return thread.Call(name, () => draft.Evaluate(fields, state.AppliedIndex + 1));
+            return thread.Call(name, fields.Payload, () => draft.Evaluate(fields, state.AppliedIndex + 1));
         }
         catch (ValueUnavailableException failure)
         {

@@ -6,6 +6,9 @@ namespace ActorQuorum.Actors.Processors;
 /// <summary>Work that calls handlers through <see cref="HandlerThread.Call"/>. It must not change its own fields during a call.</summary>
 internal interface IHandlerJob
 {
+    /// <summary>Whether the cluster's writes wait for this job.</summary>
+    bool IsUrgent { get; }
+
     void Run();
 
     /// <summary>Called once, on any thread: after <see cref="Run"/>, or when one of its calls has been given up.</summary>
@@ -28,13 +31,17 @@ internal sealed class HandlerThread : IDisposable
     /// <summary>The part of a request's time that remains for logging the failure of its handler.</summary>
     private static readonly TimeSpan s_answerTime = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>A command that hangs repeatedly gets another attempt after this time, because the keys that it reads can change.</summary>
+    private static readonly TimeSpan s_hungCommandPause = TimeSpan.FromMinutes(1);
+
     private readonly ActorHost _context;
     private readonly TimeSpan _maxTickTime;
     private readonly Lock _gate = new();
     private readonly Queue<IHandlerJob> _jobs = new();
-    private readonly List<string> _hung = [];
+    private readonly List<RunningCall> _hung = [];
     private IDiskThread? _thread;
     private RunningCall? _call;
+    private int _urgentJobs;
 
     public HandlerThread(ActorHost context, Replica node)
     {
@@ -51,9 +58,22 @@ internal sealed class HandlerThread : IDisposable
 
     public ProcessorProblems Problems { get; }
 
+    /// <summary>Whether an urgent job is queued or running. The other jobs should then make no further calls.</summary>
+    public bool HasUrgentJob => Volatile.Read(ref _urgentJobs) > 0;
+
     public int CountHungCalls(string processor)
     {
-        lock (_gate) return _hung.Count == 0 ? 0 : _hung.Count(processor.Equals);
+        lock (_gate) return _hung.Count == 0 ? 0 : FindHungCalls(processor, payload: null).Count;
+    }
+
+    /// <summary>A circuit breaker for one command, whose retries would each block all writes. One hang alone can be transient.</summary>
+    public bool HangsRepeatedly(string processor, ReadOnlyMemory<byte> payload)
+    {
+        lock (_gate)
+        {
+            return _hung.Count > 0 && FindHungCalls(processor, payload) is [_, .., var last]
+                && _context.Now - last.CountedUntil < s_hungCommandPause;
+        }
     }
 
     public void Add(IHandlerJob job)
@@ -61,14 +81,15 @@ internal sealed class HandlerThread : IDisposable
         lock (_gate)
         {
             _jobs.Enqueue(job);
+            if (job.IsUrgent) _urgentJobs++;
             if (_jobs.Count == 1) Start(job);
         }
     }
 
     /// <summary>Makes a call for the running job. If the call is given up meanwhile, this method does not return to that job.</summary>
-    public T Call<T>(string processor, Func<T> call)
+    public T Call<T>(string processor, ReadOnlyMemory<byte> payload, Func<T> call)
     {
-        var running = new RunningCall(processor) { CountedUntil = _context.Now };
+        var running = new RunningCall(processor, payload) { CountedUntil = _context.Now };
         lock (_gate) _call = running;
         try
         {
@@ -92,7 +113,7 @@ internal sealed class HandlerThread : IDisposable
             call.CountedUntil = now;
             if (call.Duration < TimeLimit) return;
             _call = null;
-            _hung.Add(call.Processor);
+            _hung.Add(call);
             Problems.OnHung(call.Processor, TimeLimit);
             _thread!.Abandon();
             _thread = _context.StartDisk(Name);
@@ -101,6 +122,9 @@ internal sealed class HandlerThread : IDisposable
     }
 
     public void Dispose() => Note.Dispose();
+
+    private List<RunningCall> FindHungCalls(string processor, ReadOnlyMemory<byte>? payload) =>
+        _hung.FindAll(call => call.Processor == processor && (payload is not { } bytes || call.Payload.Span.SequenceEqual(bytes.Span)));
 
     private void OnReturned(RunningCall call)
     {
@@ -112,7 +136,7 @@ internal sealed class HandlerThread : IDisposable
                 return;
             }
 
-            _hung.Remove(call.Processor);
+            _hung.Remove(call);
             if (_hung.Count == 0) Problems.OnAllReturned();
         }
 
@@ -149,15 +173,18 @@ internal sealed class HandlerThread : IDisposable
         lock (_gate)
         {
             ended = _jobs.Dequeue();
+            if (ended.IsUrgent) _urgentJobs--;
             if (_jobs.TryPeek(out var next)) Start(next);
         }
 
         ended.End(hasHung);
     }
 
-    private sealed class RunningCall(string processor)
+    private sealed class RunningCall(string processor, ReadOnlyMemory<byte> payload)
     {
         public string Processor => processor;
+
+        public ReadOnlyMemory<byte> Payload => payload;
 
         public TimeSpan Duration { get; set; }
 

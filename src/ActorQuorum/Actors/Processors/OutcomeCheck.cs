@@ -5,105 +5,115 @@ using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.StateMachine.Views;
-using Akka.Actor;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Processors;
 
 /// <summary>
-/// Calls this member's handlers before it applies the leader's outcomes, and reports a difference. The calls decide nothing. So they are
-/// left out if they would hold the member up: after a hang, after a crash, and while entries have waited for too long.
+/// Runs this member's handlers for the leader's outcomes, and reports a difference. The comparison decides nothing, so it runs in the
+/// background on a view of the state before its entry, and applying never waits for it. When the handlers cannot keep up, entries are
+/// skipped (load shedding), because each waiting comparison retains its view and that view's index files.
 /// </summary>
-internal sealed class OutcomeCheck(ActorHost context, Replica node, HandlerThread thread)
+internal sealed class OutcomeCheck
 {
-    /// <summary>A slow entry and those after it are compared behind the applied state, up to this number. Each keeps its view.</summary>
-    private const int MaxJobsBehind = 64;
+    private const int MaxBacklog = 128;
+    private const int MaxBacklogBytes = 16 << 20;
+
+    private readonly ActorHost _context;
+    private readonly Replica _node;
+    private readonly HandlerThread _thread;
+    private readonly ProcessorSet _processors;
 
     /// <summary>One crash can be a kill, or one bad command. After two in a row, the build is the likely cause.</summary>
-    private readonly bool _keepsCrashing = thread.Note.FatalCalls is [.., > 0, > 0];
+    private readonly bool _keepsCrashing;
 
-    private long _checkedIndex;
-    private volatile bool _isAwaited;
-    private int _jobsBehind;
+    private int _backlog;
+    private int _backlogBytes;
 
-    public bool IsAwaited => _isAwaited;
-
-    public ProcessorProblems Problems => thread.Problems;
-
-    /// <summary>Returns true if the next entry must wait for its handlers. <see cref="ApplyMore"/> follows them.</summary>
-    public bool TryBegin(Entry entry, TimeSpan waitingSince)
+    public OutcomeCheck(ActorHost context, Replica node, HandlerThread thread)
     {
-        if (entry.Index <= _checkedIndex || !OutcomeParts.Is(entry.Payload.Span)) return false;
-        _checkedIndex = entry.Index;
-        if (node.Store.Outcomes.Read(entry.Index, entry.Payload[Command.PrefixBytes..]) is not { } batch) return false;
-        if (thread.Note.FatalCalls.Contains(entry.Index))
+        (_context, _node, _thread) = (context, node, thread);
+        _processors = node.Store.Handlers.WithFailureCallback(LogFailure);
+        _keepsCrashing = thread.Note.FatalCalls is [.., > 0, > 0];
+
+        // A snapshot can overtake a comparison, and the replay then never reaches the entry that names the processor.
+        if (thread.Note.FatalCalls is [.., > 0 and var index] && index <= node.View.State.AppliedIndex) Problems.OnCrashedAt(index);
+    }
+
+    public ProcessorProblems Problems => _thread.Problems;
+
+    /// <summary>Queues the comparison of a command entry. Call this method once, just before the entry is applied.</summary>
+    public void Schedule(Entry entry)
+    {
+        if (!OutcomeParts.Is(entry.Payload.Span)) return;
+        if (_node.Store.Outcomes.Read(entry.Index, entry.Payload[Command.PrefixBytes..]) is not { } batch) return;
+        if (_thread.Note.FatalCalls.Contains(entry.Index))
         {
             var names = batch.Outcomes.Select(outcome => ProcessFields.Of(outcome.Command.Memory).Name).Distinct();
-            thread.Problems.OnCrashed(string.Join("' or '", names));
-
-            // A later restart would replay the entry again.
-            context.Storage.Tell(new SnapshotNeeded(entry.Index));
-            return false;
+            Problems.OnCrashed(string.Join("' or '", names));
+            return;
         }
 
-        if (_keepsCrashing) thread.Problems.OnKeepsCrashing();
-        if (_keepsCrashing || context.Now - waitingSince > thread.TimeLimit) return false;
-        var jobsBehind = Volatile.Read(ref _jobsBehind);
-        var isAwaited = jobsBehind == 0 ? !batch.IsSlow : jobsBehind >= MaxJobsBehind;
-        if (isAwaited) _isAwaited = true;
-        else Interlocked.Increment(ref _jobsBehind);
-        thread.Add(new Job(this, node.Store.View, batch, entry.Index, isAwaited));
-        return isAwaited;
+        if (_keepsCrashing) Problems.OnKeepsCrashing();
+
+        // An entry from before the restart can come from an earlier build, so a difference would mean nothing.
+        if (_keepsCrashing || entry.Index <= _node.Storage.RecoveredIndex) return;
+        if (Volatile.Read(ref _backlog) >= MaxBacklog || Volatile.Read(ref _backlogBytes) >= MaxBacklogBytes) return;
+        var job = new Job(this, _node.Store.View, batch, entry.Index, _context.Now + _thread.TimeLimit);
+        ChangeBacklog(1, job.SizeBytes);
+        _thread.Add(job);
     }
 
-    private void Compare(KeyValueView view, OutcomeBatch batch, long index)
+    private void Compare(KeyValueView view, OutcomeBatch batch, long index, TimeSpan expiresAt)
     {
-        var draft = new ProcessorDraft(view.Index, view.Revision, node.Store.Handlers);
-        var endsAt = context.Now + thread.TimeLimit;
-        thread.Note.Begin(index);
+        var draft = new ProcessorDraft(view.Index, view.Revision, _processors);
+        _thread.Note.Begin(index);
         foreach (var logged in batch.Outcomes)
         {
-            if (context.Now > endsAt) return;
+            if (_context.Now > expiresAt || _thread.HasUrgentJob || _node.View.IsStopping) return;
             var fields = ProcessFields.Of(logged.Command.Memory);
             var name = fields.Name;
-            if (logged.Source != OutcomeSource.Handler || !node.Store.Handlers.TryFind(name, out _) || thread.CountHungCalls(name) > 0)
-            {
+            if (logged.Source != OutcomeSource.Handler || !_processors.TryFind(name, out _) || _thread.CountHungCalls(name) > 0)
                 draft.Adopt(logged);
-                continue;
-            }
-
-            // An entry from before the restart can come from an earlier build.
-            var isSame = thread.Call(name, () => draft.Compare(fields, index, logged));
-            if (!isSame && index > node.Storage.RecoveredIndex) thread.Problems.OnDiffers(name);
+            else if (!_thread.Call(name, fields.Payload, () => draft.Compare(fields, index, logged)))
+                Problems.OnDiffers(name);
         }
     }
 
-    private void OnEnded(bool wasAwaited)
+    private void ChangeBacklog(int jobs, int sizeBytes)
     {
-        if (wasAwaited) _isAwaited = false;
-        else Interlocked.Decrement(ref _jobsBehind);
-        context.Storage.Tell(ApplyMore.Instance);
+        Interlocked.Add(ref _backlog, jobs);
+        Interlocked.Add(ref _backlogBytes, sizeBytes);
     }
 
-    private sealed class Job(OutcomeCheck check, KeyValueView view, OutcomeBatch batch, long index, bool isAwaited) : IHandlerJob
+    private void LogFailure(string processor, long index, Exception cause) => _node.Logger.LogWarning(
+        cause, "{Node}: processor {Processor} failed in the comparison run for entry {Index}, which does not affect the leader's outcome",
+        _node.Name, processor, index);
+
+    private sealed class Job(OutcomeCheck check, KeyValueView view, OutcomeBatch batch, long index, TimeSpan expiresAt) : IHandlerJob
     {
         private readonly IDisposable? _files = view.Index.Older.Pin();
+
+        public int SizeBytes { get; } = batch.CalculateSize();
+
+        public bool IsUrgent => false;
 
         public void Run()
         {
             try
             {
-                check.Compare(view, batch, index);
+                check.Compare(view, batch, index, expiresAt);
             }
             catch (ValueUnavailableException)
             {
-                // The read has reported the damage, and the outcomes do not need the data.
+                // The value was freed after a compaction, or the read has reported corruption. The outcomes do not need the value.
             }
         }
 
         public void End(bool hasHung)
         {
             _files?.Dispose();
-            check.OnEnded(isAwaited);
+            check.ChangeBacklog(-1, -SizeBytes);
         }
     }
 }

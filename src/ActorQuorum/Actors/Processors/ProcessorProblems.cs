@@ -25,10 +25,9 @@ internal sealed class ProcessorProblems(ActorHost context, Replica node)
         "If a handler changed during the upgrade from 0.11, conditional writes may be lost. "
         + "Compare the keys with a backup from before the upgrade."));
 
-    public void OnCrashed(string processor) => ReportForAWhile(new(
-        ProblemKind.ProcessorCrashed,
-        $"The process of {node.Name} exited during a call of the processor '{processor}', so {node.Name} does not retry that call.",
-        "Unless the process was killed, find the cause in its last output, and fix the handler."));
+    public void OnCrashed(string processor) => ReportCrash($"the processor '{processor}'");
+
+    public void OnCrashedAt(long index) => ReportCrash($"a processor for entry {index}");
 
     public void OnKeepsCrashing() => ReportForAWhile(new(
         ProblemKind.ProcessorCrashed,
@@ -55,6 +54,11 @@ internal sealed class ProcessorProblems(ActorHost context, Replica node)
             }
         }
     }
+
+    private void ReportCrash(string callee) => ReportForAWhile(new(
+        ProblemKind.ProcessorCrashed,
+        $"The process of {node.Name} exited during a call of {callee}, so {node.Name} does not retry that call.",
+        "Unless the process was killed, find the cause in its last output, and fix the handler."));
 
     private void ReportForAWhile(NodeProblem problem)
     {

@@ -74,7 +74,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private bool MustWait => (_healing is { IsCompleted: false } && _giveUps.Find(_appliedIndex + 1) is null)
         || _store.Values?.New.IsFull == true || IsHeld;
 
-    private bool IsHeld => _giveUps.Holds(_appliedIndex) || handlers is { IsAwaited: true } || _copy.IsWaiting;
+    private bool IsHeld => _giveUps.Holds(_appliedIndex) || _copy.IsWaiting;
 
     public void SetGiveUps(ImmutableArray<LoggedGiveUp> logged)
     {
@@ -300,7 +300,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         if (entry.Kind == EntryKind.Command)
         {
             if (!_isCommandUnfinished && _copy.IsWantedInsteadOf(entry)) return false;
-            if (handlers is not null && !waiters.IsOwn(entry) && handlers.TryBegin(entry, _toApply.Peek().AddedAt)) return false;
+            if (handlers is not null && !_isCommandUnfinished && !waiters.IsOwn(entry)) handlers.Schedule(entry);
             result = _giveUps.Take(entry.Index) is { } giveUp ? Refuse(entry, giveUp.Values)
                 : _isCommandUnfinished ? ContinueCommand(entry)
                 : _store.Begin(entry.Index, entry.Payload, waiters.IsAwaited(entry.Index));

@@ -24,6 +24,8 @@ public sealed class ProcessorTransaction
 
     public bool Delete(Bytes key) => _store.Delete(key);
 
+    public IReadOnlyList<KeyValuePair<Bytes, Bytes>> Range(StoreRange range) => _store.Range(range);
+
     public IReadOnlyList<KeyValuePair<Bytes, Bytes>> Range(StoreRange range, int limit = 1000) => _store.Range(range, limit);
 
     public int Count(StoreRange range) => _store.Count(range);

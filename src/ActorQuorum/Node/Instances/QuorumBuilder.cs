@@ -17,6 +17,9 @@ public sealed partial class QuorumBuilder
     /// <summary>Replaces the clock, the files and the disk threads. Only tests set it.</summary>
     internal (TimeProvider Time, IFileSystem Files, Func<IDiskThread>? StartDisk)? Machine { get; set; }
 
+    /// <summary>Decorates each background thread, given its name. Only tests set it.</summary>
+    internal Func<string, IDiskThread, IDiskThread>? DecorateThread { get; set; }
+
     /// <summary>
     /// Adds a processor, which executes your own commands. Add it on every member before you send commands to it
     /// (docs/dotnet/processors.md).
@@ -55,5 +58,11 @@ public sealed partial class QuorumBuilder
     internal IReadOnlyDictionary<string, ProcessorHandler> Processors => _processors;
 
     internal ProcessorSet ToProcessors(string node, ILogger logger) => new(_processors, (name, index, cause) => logger.LogWarning(
-        cause, "{Node}: processor {Processor} failed at entry {Index}, and its changes were discarded", node, name, index));
+        cause, "{Node}: processor {Processor} failed at entry {Index}, and its changes were discarded", node, name, index))
+    {
+        OnRangeTruncated = (name, index) => logger.LogWarning(
+            "{Node}: processor {Processor} received only the first {Limit} keys of a range at entry {Index}, which was logged below "
+            + "feature level 11. Check what the command wrote, and run this release on every member to get complete ranges",
+            node, name, ProcessorTransaction.LegacyRangeLimit, index),
+    };
 }

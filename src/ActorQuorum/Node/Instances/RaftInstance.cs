@@ -118,6 +118,7 @@ internal sealed partial class RaftInstance
                 services, identity, storage, () => machine.Level, () => view is null ? default : auth.FindUsersEntry(view.State),
                 auth.HearMember, cancellationToken).ConfigureAwait(false);
             environment.StartOtherDisk = services.Builder.Machine?.StartDisk;
+            environment.DecorateThread = services.Builder.DecorateThread;
             if (environment.Frames is { } frames) await frames.StartAsync(cancellationToken).ConfigureAwait(false);
             var replica = new Replica(options, identity, storage, machine, environment.Peers, loggers.CreateLogger)
             {

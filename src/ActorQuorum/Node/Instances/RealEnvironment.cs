@@ -52,6 +52,9 @@ internal sealed class RealEnvironment : IAsyncDisposable
     /// <summary>Replaces the disk threads. Set it before the actors start.</summary>
     public Func<IDiskThread>? StartOtherDisk { get; set; }
 
+    /// <inheritdoc cref="QuorumBuilder.DecorateThread"/>
+    public Func<string, IDiskThread, IDiskThread>? DecorateThread { get; set; }
+
     public IPeers Peers => Frames is null ? _peers : new FramePeers(_peers, Frames);
 
     public static NodeSystemOptions DescribeSystem(NodeOptions options, ClusterIdentity identity, ILoggerFactory loggers)
@@ -143,6 +146,6 @@ internal sealed class RealEnvironment : IAsyncDisposable
         var maxStopTime = name == HandlerThread.Name ? TimeSpan.FromSeconds(1) : Timeout.InfiniteTimeSpan;
         var disk = new DiskThread(Lifetime, name) { MaxStopTime = maxStopTime };
         _disks.Add(disk);
-        return disk;
+        return DecorateThread?.Invoke(name, disk) ?? disk;
     }
 }

@@ -43,6 +43,11 @@ internal static class ProcessorRefusal
     public static Refusal KeepsHanging(string name, string leader) => new(
         FailedCode, $"actorquorum: too many calls of the processor '{name}' hang on {leader}; correct the handler, and restart {leader}");
 
+    public static Refusal CommandHangs(string name, string leader) => new(
+        FailedCode,
+        $"actorquorum: the processor '{name}' was not called, because earlier calls with the same payload still hang on {leader}; "
+        + "correct the payload or the handler, or retry in a minute");
+
     public static Refusal Crashed(string name, string leader) => new(
         FailedCode, $"actorquorum: the process of {leader} ended while the processor '{name}' ran this command, which has had no effect");
 

@@ -25,8 +25,9 @@ internal sealed class ProcessorRun(IKeyIndex index, long revision, ProcessorSet 
         var name = fields.Name;
         if (!processors.TryFind(name, out var handler)) throw new MissingProcessorException(name, logIndex);
         var before = index.Freeze();
-        var transaction = new ProcessorTransaction(index, revision);
+        var transaction = new ProcessorTransaction(index, revision) { IsDraft = IsDraft };
         var refusal = Call(name, handler, transaction, fields.Payload, logIndex);
+        if (transaction.HasTruncatedRange) processors.OnRangeTruncated(name, logIndex);
         if (refusal is not null || transaction.Unavailable is not null)
         {
             index.Revert(before);

@@ -18,6 +18,9 @@ internal sealed class ProcessorSet(
 
     public static ProcessorSet None { get; } = new([]);
 
+    /// <summary>Called with the processor's name and the log index when a command without an outcome has read a truncated range.</summary>
+    public Action<string, long> OnRangeTruncated { get; init; } = static (_, _) => { };
+
     /// <summary>The names, in ordinal order.</summary>
     public ImmutableArray<string> Names { get; } = [.. handlers.Select(handler => handler.Key).Order(StringComparer.Ordinal)];
 
@@ -25,6 +28,8 @@ internal sealed class ProcessorSet(
     public static bool Contains(ImmutableArray<string> names, string name) => names.BinarySearch(name, StringComparer.Ordinal) >= 0;
 
     public bool TryFind(string name, [NotNullWhen(true)] out ProcessorHandler? handler) => _handlers.TryGetValue(name, out handler);
+
+    public ProcessorSet WithFailureCallback(Action<string, long, Exception> callback) => new(_handlers, callback);
 
     public void ReportFailure(string name, long index, Exception cause) => onFailed?.Invoke(name, index, cause);
 }

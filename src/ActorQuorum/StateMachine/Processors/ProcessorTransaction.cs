@@ -27,6 +27,9 @@ public sealed class ProcessorTransaction
     /// <summary>Of the values that a handler reads from the disk, it can keep this many bytes in memory.</summary>
     internal const int KeptReadBytes = 4 << 20;
 
+    /// <summary>The default limit of a range in the releases whose log has commands without outcomes.</summary>
+    internal const int LegacyRangeLimit = 1000;
+
     private readonly IKeyIndex _index;
     private readonly HashSet<Bytes> _writtenKeys = [];
     private readonly int _thread = Environment.CurrentManagedThreadId;
@@ -43,6 +46,12 @@ public sealed class ProcessorTransaction
 
     /// <summary>The store's revision before this command.</summary>
     public long Revision { get; }
+
+    /// <inheritdoc cref="ProcessorRun.IsDraft"/>
+    internal bool IsDraft { get; init; }
+
+    /// <summary>Whether <see cref="LegacyRangeLimit"/> has hidden keys from the handler.</summary>
+    internal bool HasTruncatedRange { get; private set; }
 
     /// <summary>The limit that was exceeded, or null. The command then fails, even if the handler catches the exception.</summary>
     internal string? ExceededLimit { get; private set; }
@@ -89,9 +98,28 @@ public sealed class ProcessorTransaction
         return true;
     }
 
+    /// <summary>Reads all keys of a range and their values, in key order.</summary>
+    /// <param name="range">The range of keys.</param>
+    /// <returns>The keys and values, including this command's own writes. Later writes do not change the list.</returns>
+    /// <exception cref="ProcessorException">The keys exceed the command's <see cref="OperationLimit"/>, so the command fails.</exception>
+    /// <remarks>
+    /// A value is read from the disk when the list returns it. A command that was logged below feature level 11 must have the same result
+    /// as in older releases, so it gets only the first 1,000 keys, and the node logs a warning if there are more.
+    /// </remarks>
+    public IReadOnlyList<KeyValuePair<Bytes, Bytes>> Range(StoreRange range)
+    {
+        if (IsDraft) return Range(range, int.MaxValue);
+        var first = Range(range, LegacyRangeLimit);
+
+        // This count is not charged as an operation, because that could fail a command that has succeeded before.
+        if (first.Count == LegacyRangeLimit)
+            HasTruncatedRange |= Guard(range.Interval, static (index, keys) => index.Count(keys)) > LegacyRangeLimit;
+        return first;
+    }
+
     /// <summary>Reads the first keys of a range and their values, in key order.</summary>
     /// <param name="range">The range of keys.</param>
-    /// <param name="limit">The maximum number of keys to return.</param>
+    /// <param name="limit">The maximum number of keys to return. A call without this argument uses the overload that returns all.</param>
     /// <returns>The keys and values, including this command's own writes. Later writes do not change the list.</returns>
     /// <remarks>A value is read from the disk when the list returns it. The values need not fit in memory together.</remarks>
     public IReadOnlyList<KeyValuePair<Bytes, Bytes>> Range(StoreRange range, int limit = 1000)
