@@ -22,10 +22,18 @@ public sealed record ErasedId
     /// <summary>Whether the call waited until the erased data had been removed from every member's files.</summary>
     public bool HasLeftFiles { get; internal init; }
 
+    /// <summary>
+    /// The projections that had not handled all events of the persistence ID, because they were not running or did not catch up within
+    /// 15 seconds. They never receive those events, so remove the ID's data from their read models yourself.
+    /// </summary>
+    public IReadOnlyList<string> OvertakenProjections { get; internal init; } = [];
+
     /// <summary>A message for the operator that says where copies of the erased data can still exist.</summary>
     public string Remains =>
         (HasLeftFiles ? "" : "The erased data remains in the members' files until they are rewritten. ")
         + $"Backups, exports and mirrors of {string.Join(" and ", Clusters.Select(name => $"cluster '{name}'"))} "
         + FormattableString.Invariant($"from before {ErasedAt.UtcDateTime.AddSeconds(1):yyyy-MM-dd HH:mm:ss} UTC ")
-        + "can still contain the persistence ID. Delete them, or erase the ID again after a restore.";
+        + "can still contain the persistence ID. Delete them, or erase the ID again after a restore."
+        + string.Concat(OvertakenProjections.Select(name =>
+            $" The projection '{name}' has missed erased events, so remove the ID's data from its read model."));
 }

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Text.Unicode;
 using ActorQuorum.Commands;
@@ -16,6 +17,7 @@ namespace ActorQuorum.Stores;
 public sealed class QuorumStore
 {
     private readonly IStoreGateway _gateway;
+    private ImmutableArray<UnseenWrites> _readObservers = [];
 
     /// <summary>Initializes a new instance that uses a node in this process.</summary>
     /// <param name="node">The node.</param>
@@ -41,6 +43,8 @@ public sealed class QuorumStore
     internal long Term => _gateway.Term;
 
     internal IStoreGateway Gateway => _gateway;
+
+    internal ref ImmutableArray<UnseenWrites> ReadObservers => ref _readObservers;
 
     /// <summary>
     /// Returns a store whose write is idempotent: it takes effect at most once, even if you retry it after
@@ -306,7 +310,7 @@ public sealed class QuorumStore
 
     private Task<CommandResult> QueryAsync(RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
     {
-        UnseenWrites.OnRead(request);
+        UnseenWrites.OnRead(this, request);
         return _gateway.QueryAsync(Command.Encode(CommandKind.Range, request, Caller), consistency, cancellationToken);
     }
 

@@ -1,41 +1,65 @@
+using System.Collections.Immutable;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Stores;
 
-/// <summary>Notices a read that misses a write of an unfinished transaction, whichever store object the code reads from.</summary>
-internal sealed class UnseenWrites
+/// <summary>
+/// Notices a read that misses a write of the transaction that a projection's handler is filling. The handler's own reads are recognized by
+/// their execution context, on any store object. That context does not flow into an actor, so reads that the handler may have delegated
+/// are observed on the transaction's store.
+/// </summary>
+/// <param name="transaction">The unfinished transaction.</param>
+/// <param name="mayBeDelegated">Says whether the calling thread may be reading for the handler, or null if none does.</param>
+internal sealed class UnseenWrites(StoreTransaction transaction, Func<bool>? mayBeDelegated)
 {
     private static readonly AsyncLocal<UnseenWrites?> s_current = new();
 
-    private volatile StoreTransaction? _transaction;
-    private volatile bool _isFound;
+    private volatile StoreTransaction? _transaction = transaction;
 
-    /// <summary>Runs the code that fills a transaction. Returns whether it has read a key after it had added a write of that key.</summary>
-    public static async Task<bool> FindAsync(StoreTransaction transaction, Func<Task> fill)
+    /// <summary>Whether the handler has read a key after it had added a write of that key.</summary>
+    public bool IsFound { get; private set; }
+
+    /// <summary>Whether other code has read such a key, possibly for the handler.</summary>
+    public bool IsSuspected { get; private set; }
+
+    private bool MayBeDelegated => mayBeDelegated?.Invoke() == true;
+
+    public static void OnRead(QuorumStore store, RangeRequest request)
     {
-        var own = s_current.Value = new() { _transaction = transaction };
+        if (s_current.Value is { } own && own.Misses(request)) own.IsFound = true;
+        foreach (var other in store.ReadObservers)
+            if (other.MayBeDelegated && other.Misses(request))
+                other.IsSuspected = true;
+    }
+
+    /// <summary>Runs the code that fills the transaction.</summary>
+    public async Task ObserveAsync(QuorumStore store, Func<Task> fill)
+    {
+        s_current.Value = this;
+        ImmutableInterlocked.Update(ref store.ReadObservers, all => all.Add(this));
         try
         {
             await fill().AnyContext();
-            return own._isFound;
         }
         finally
         {
             // Tasks that the code has started keep its context.
-            own._transaction = null;
+            _transaction = null;
+            ImmutableInterlocked.Update(ref store.ReadObservers, all => all.Remove(this));
         }
     }
 
-    public static void OnRead(RangeRequest request)
+    private bool Misses(RangeRequest request)
     {
-        if (s_current.Value is not { _transaction.Request.Success: { } writes } own) return;
+        if (_transaction?.Request.Success is not { } writes) return false;
         var keys = new KeyInterval(request.Key.Memory, request.RangeEnd.Memory);
 
         // Another thread can be adding a write.
-        for (var i = 0; i < writes.Count && !own._isFound; i++)
+        for (var i = 0; i < writes.Count; i++)
             if ((writes[i]?.RequestPut?.Key ?? writes[i]?.RequestDeleteRange?.Key) is { } key && keys.Contains(key.Span))
-                own._isFound = true;
+                return true;
+        return false;
     }
 }

@@ -3,7 +3,9 @@ using ActorQuorum.Client;
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
 using Akka.Actor;
+using Akka.Event;
 using Akka.Persistence;
 
 namespace ActorQuorum.AkkaHosting;
@@ -12,6 +14,7 @@ namespace ActorQuorum.AkkaHosting;
 public sealed class JournalAdmin
 {
     private const string NoSnapshots = "akka.persistence.no-snapshot-store";
+    private const string LocalSnapshots = "akka.persistence.snapshot-store.local";
 
     private static readonly TimeSpan s_surveyTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_pluginTimeout = TimeSpan.FromMinutes(2);
@@ -103,9 +106,13 @@ public sealed class JournalAdmin
 
     /// <summary>
     /// Permanently removes a persistence ID with its events, snapshots and index entries. Stop the actor first: an actor that is still
-    /// running keeps its state in memory, but can no longer persist. Let projections catch up too, because they never receive erased
-    /// events. If another plugin is the default snapshot store, the ID's snapshots are also deleted there.
+    /// running keeps its state in memory, but can no longer persist. If another plugin is the default snapshot store, the ID's snapshots
+    /// are also deleted there.
     /// </summary>
+    /// <remarks>
+    /// The call first waits up to 15 seconds until the running projections have handled the ID's events. It then erases the ID in any
+    /// case, and lists the projections that are still behind in <see cref="ErasedId.OvertakenProjections"/>.
+    /// </remarks>
     /// <param name="persistenceId">The persistence ID. It can begin again at sequence number 1 afterwards.</param>
     /// <param name="waitForFiles">
     /// Whether to wait until the data is physically removed from every member. This makes each member rewrite all its files, and the call
@@ -117,21 +124,48 @@ public sealed class JournalAdmin
     public async Task<ErasedId> EraseAsync(string persistenceId, bool waitForFiles = false, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(persistenceId);
-        var eraser = new IdEraser(_routers[0], persistenceId)
+
+        // The local store has no snapshots without its directory, and does not start if it cannot create that directory.
+        var hasForeign = _foreignSnapshots is not null
+            && (_foreignSnapshots != LocalSnapshots || Directory.Exists(_system.Settings.Config.GetString($"{LocalSnapshots}.dir")));
+        var erased = await ExplainAsync(RunAsync(), "erase", persistenceId).ConfigureAwait(false);
+        foreach (var name in erased.OvertakenProjections)
+            _system.Log.Warning("The projection {0} has missed events of an erased persistence ID. See `aq journal projections`.", name);
+        return erased;
+
+        async Task<ErasedId> RunAsync()
         {
-            Snapshots = _routers.ElementAtOrDefault(1),
-            EraseElsewhereAsync = _foreignSnapshots is null ? null : () => DeleteForeignSnapshotsAsync(persistenceId, cancellationToken),
-        };
-        return await ExplainAsync(eraser.EraseAsync(waitForFiles, cancellationToken), "erase", persistenceId).ConfigureAwait(false);
+            // A delete for an unused ID shows whether the plugin works, while the real ID can still recover.
+            if (hasForeign) await DeleteAsync($"probe-{Scheduler.NewId()}", "This call has erased nothing").ConfigureAwait(false);
+            var eraser = new IdEraser(_routers[0], persistenceId)
+            {
+                Snapshots = _routers.ElementAtOrDefault(1),
+                EraseElsewhereAsync = hasForeign ? () => DeleteAsync(persistenceId, "The ID cannot recover until it is erased") : null,
+            };
+            return await eraser.EraseAsync(waitForFiles, cancellationToken).ConfigureAwait(false);
+        }
+
+        async Task DeleteAsync(string id, string consequence)
+        {
+            if (await TryDeleteForeignSnapshotsAsync(id, cancellationToken).ConfigureAwait(false) is not { } cause) return;
+            var problem = $"{_foreignSnapshots} cannot delete the snapshots: {cause.Message.TrimEnd('.')}";
+            throw new QuorumException(QuorumError.Refused, $"{problem}. {consequence}, so repair that plugin and retry", cause);
+        }
     }
 
-    private async Task DeleteForeignSnapshotsAsync(string persistenceId, CancellationToken cancellationToken)
+    /// <summary>Returns the plugin's error, or null.</summary>
+    private async Task<Exception?> TryDeleteForeignSnapshotsAsync(string persistenceId, CancellationToken cancellationToken)
     {
         var plugin = Akka.Persistence.Persistence.Instance.Apply(_system).SnapshotStoreFor(_foreignSnapshots);
         var delete = new DeleteSnapshots(persistenceId, SnapshotSelectionCriteria.Latest);
-        var answer = await plugin.Ask(delete, s_pluginTimeout, cancellationToken).ConfigureAwait(false);
-        if (answer is DeleteSnapshotsFailure { Cause: var cause })
-            throw new QuorumException(QuorumError.Refused, $"{_foreignSnapshots} cannot delete the snapshots: {cause.Message}", cause);
+        try
+        {
+            return (await plugin.Ask(delete, s_pluginTimeout, cancellationToken).ConfigureAwait(false) as DeleteSnapshotsFailure)?.Cause;
+        }
+        catch (AskTimeoutException timeout)
+        {
+            return timeout;
+        }
     }
 
     private static async Task<T> ExplainAsync<T>(Task<T> work, string action, string name)

@@ -8,7 +8,7 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Doctor;
 
-/// <summary>Checks the journals that this cluster shares with others, and then the members of those others.</summary>
+/// <summary>Checks projections, the journals that this cluster shares with others, and the members of those others.</summary>
 /// <param name="etcd">This cluster.</param>
 /// <param name="named">The other clusters that the operator has named.</param>
 /// <param name="timeout">The limit for each call.</param>
@@ -20,7 +20,7 @@ internal sealed class JournalChecks(
 
     private readonly HashSet<string> _examinedEndpoints = [];
 
-    /// <summary>Returns nothing if no journal has several clusters.</summary>
+    /// <summary>Returns nothing if no journal has projections or several clusters.</summary>
     public async Task<List<Check>> RunAsync()
     {
         List<Check> checks = [];
@@ -30,8 +30,9 @@ internal sealed class JournalChecks(
             {
                 using var connection = await JournalConnection.OpenAsync(etcd, new(prefix), named, takesAnyMap: true);
                 if (connection.Router.Current?.Map is not null) checks.AddRange(await CheckAsync(connection));
+                if (await ProjectionCheck.RunAsync(connection.Router) is { } projections) checks.Add(projections);
             }
-            catch (QuorumException)
+            catch (Exception e) when (e is QuorumException or StaleRouteException)
             {
                 // The user may not read this journal, or the quorum is lost. The other checks report that.
             }

@@ -136,6 +136,7 @@ internal static class JournalOutput
             json.WriteStrings("clusters", erased.Clusters);
             json.WriteString("erased_at", erased.ErasedAt.UtcDateTime);
             json.WriteBoolean("has_left_files", erased.HasLeftFiles);
+            json.WriteStrings("overtaken_projections", erased.OvertakenProjections);
             json.WriteString("remains", erased.Remains);
         }));
     }

@@ -57,14 +57,14 @@ internal static class ProjectionOutput
         var all = report.Clusters;
         var first = all.First(stored => stored.Exists);
         var remedies = new Remedies(first.Name, first.Part.Keys.Prefix);
-        var halt = all.Select(stored => remedies.FindHalt(stored, stored.Slot.Tag)).FirstOrDefault(text => text is not null);
+        var halt = all.Select(remedies.FindHalt).FirstOrDefault(text => text is not null);
         var reported = all.Select(stored => stored.Problem).FirstOrDefault(text => text.Length > 0);
         if (report.Next is { } failing && reported?.Contains($"offset {failing.Offset}:", StringComparison.Ordinal) == true)
             reported += $" That offset is event {failing.Event.SequenceNr} of '{failing.PersistenceId}'.";
 
         // The programs can know of a restore too.
         var problem = first is { Halt: Halt.ByOperator, IsIdle: true } ? reported ?? halt : halt ?? reported;
-        if (all.Any(stored => stored.HasGap)) problem = $"{remedies.Gap} {problem}".TrimEnd();
+        if (remedies.FindDefects(all) is { } defects) problem = $"{defects} {problem}".TrimEnd();
         var state = first.Halt == Halt.Removed ? "removed"
             : halt is null && all.Any(stored => stored.HasOrder) ? "moving"
             : all.All(stored => stored.IsIdle) ? "stopped"

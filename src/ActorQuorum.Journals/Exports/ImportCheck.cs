@@ -59,8 +59,8 @@ internal sealed class ImportCheck(ChainReader reader)
 {
     public Dictionary<string, ImportedId> Ids { get; } = [];
 
-    /// <summary>The tags of the events that the journal lacks.</summary>
-    public HashSet<string> NewTags { get; } = [];
+    /// <summary>The persistence IDs and tags of the events that the journal lacks. Every event also has the tag null.</summary>
+    public HashSet<(string Id, string? Tag)> NewTags { get; } = [];
 
     /// <exception cref="InvalidLineException">A line cannot be stored.</exception>
     public async Task AddAsync(List<ExportItem> page, CancellationToken cancellationToken)
@@ -125,7 +125,7 @@ internal sealed class ImportCheck(ChainReader reader)
                 id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
                 id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
                 id.Last = number;
-                if (number > id.Head) NewTags.UnionWith(next.Event.Tags);
+                if (number > id.Head) NewTags.UnionWith(next.Event.Tags.Append<string?>(null).Select(tag => (item.PersistenceId, tag)));
                 if (number == id.ContinuedTo + 1) id.ContinuedTo = number;
                 if (number == id.Head) id.WriterAtHead = next.Event.Writer;
                 id.Checksum += next.Checksum;

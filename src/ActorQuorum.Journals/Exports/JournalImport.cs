@@ -73,9 +73,10 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             && await Registration.ListNamesAsync(growing.Place.Part, cancellationToken).AnyContext() is [_, ..])
             StoppedProjections = await new ProjectionAdmin(router).StopForImportAsync(check.NewTags, cancellationToken).AnyContext();
         var fresh = _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).ToList();
-        if (fresh.Find(id => id.Value.DeletedTo > 0 || id.Value.First?.Event.SequenceNr > 1).Value is { } shortened
-            && await Registration.ListNamesAsync(shortened.Place.Part, cancellationToken).AnyContext() is [_, ..])
-            IncompleteProjections = await new ProjectionAdmin(router).MarkGapsAsync(cancellationToken).AnyContext();
+        var shortened = fresh.FindAll(id => id.Value.DeletedTo > 0 || id.Value.First?.Event.SequenceNr > 1).ConvertAll(id => id.Key);
+        if (shortened.Count > 0
+            && await Registration.ListNamesAsync(_ids[shortened[0]].Place.Part, cancellationToken).AnyContext() is [_, ..])
+            IncompleteProjections = await new ProjectionAdmin(router).MarkGapsAsync(shortened, cancellationToken).AnyContext();
         foreach (var place in fresh.Select(id => id.Value.Place).DistinctBy(place => (place.Part, place.View.GetChain(place.Id).Count > 1)))
             await new RecordMover(router).SettleSliceAsync(place.Id, cancellationToken).AnyContext();
         foreach (var ids in fresh.Chunk(IdsAtOnce))

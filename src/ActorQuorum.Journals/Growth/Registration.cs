@@ -17,6 +17,15 @@ internal enum Halt
     Removed = 3,
 }
 
+/// <summary>Why a read model may be wrong although its projection keeps running. The numbers are stored.</summary>
+[Flags]
+internal enum Defects
+{
+    None = 0,
+    ChangedQuery = 1,
+    MissedErasedEvents = 2,
+}
+
 /// <summary>
 /// One cluster's knowledge of a projection. The offsets can be in a store that no tool reaches. So the programs copy their position here,
 /// and an operator leaves an <i>order</i> here, which they carry out.
@@ -56,6 +65,9 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
 
     /// <summary>Rises before and after an erasure deletes copies that the projection needs. A new position resets it.</summary>
     public long CopyErasures { get; init; }
+
+    /// <summary>They stay until an operator rebuilds or accepts the read model.</summary>
+    public Defects Defects { get; init; }
 
     public SlotAccount Account { get; private init; }
 
@@ -100,6 +112,25 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         request.KeysOnly = true;
         var (found, _) = await part.Unqueued.RangeAsync(request, cancellationToken).AnyContext();
         return [.. found.Kvs.Select(entry => SlotKeys.FromKey(part.Keys, entry.Key.Span)?.Name.Text).OfType<string>()];
+    }
+
+    /// <summary>Returns the registrations of a cluster, without those that are removed or corrupt.</summary>
+    public static async Task<List<Registration>> ListAsync(JournalPart part, CancellationToken cancellationToken)
+    {
+        List<Registration> all = [];
+        foreach (var name in await ListNamesAsync(part, cancellationToken).AnyContext())
+        {
+            try
+            {
+                all.Add(await ReadAsync(part, name, cancellationToken).AnyContext());
+            }
+            catch (InvalidDataException)
+            {
+                // Its projection reports the corruption.
+            }
+        }
+
+        return all.FindAll(stored => stored.Slot.MaxKeptBytes > 0);
     }
 
     public static async Task ChangeAsync(
@@ -157,6 +188,7 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         var skipped = new long[reader.Count()];
         for (var i = 0; i < skipped.Length; i++) skipped[i] = reader.Number();
         if (!reader.IsAtEnd) registration = registration with { OffsetsIn = reader.Number(), CopyErasures = reader.Number() };
+        if (!reader.IsAtEnd) registration = registration with { Defects = (Defects)reader.Number() };
         return registration with { Skipped = skipped };
     }
 
@@ -166,6 +198,6 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         writer.Number(Order).Number(OrderedIn).Text(Target?.ToString() ?? "");
         writer.Number(AcceptedLosses).Number(Begun.RaftId).Number(Begun.Erasures).Number(Skipped.Count);
         foreach (var offset in Skipped) writer.Number(offset);
-        return writer.Number(OffsetsIn).Number(CopyErasures).Written.ToArray();
+        return writer.Number(OffsetsIn).Number(CopyErasures).Number((int)Defects).Written.ToArray();
     }
 }

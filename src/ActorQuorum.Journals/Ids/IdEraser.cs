@@ -19,6 +19,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
 
     private readonly KeyName _id = KeyName.Of(persistenceId);
     private readonly PersistenceKeys _keys = router.Keys;
+    private readonly ErasureBarrier _projections = new(router, persistenceId);
     private long _events;
     private long _snapshots;
 
@@ -41,7 +42,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         return new()
         {
             Events = _events, Snapshots = _snapshots, Clusters = [.. parts.Select(part => part.Name).Distinct()], ErasedAt = erasedAt,
-            HasLeftFiles = waitsForFiles,
+            HasLeftFiles = waitsForFiles, OvertakenProjections = [.. _projections.Overtaken],
         };
     }
 
@@ -80,10 +81,12 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         var chain = view.GetChain(_id);
         foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
         await new RecordMover(router).SettleSliceAsync(_id, cancellationToken).AnyContext();
+        foreach (var part in chain) await _projections.WaitAsync(part, cancellationToken).AnyContext();
         HashSet<JournalPart> marked = [];
         foreach (var part in chain)
             if (await part.TryChangeAsync(new IdErasure(_id, IsForOwner: part == chain[0]), cancellationToken).AnyContext() is not null)
                 marked.Add(part);
+        foreach (var part in chain) await _projections.RecordOvertakenAsync(part, cancellationToken).AnyContext();
         return marked;
     }
 

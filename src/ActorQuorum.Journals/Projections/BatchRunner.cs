@@ -3,6 +3,8 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Projections;
 
+internal sealed record RunningBatch(string KeyPrefix, string Projection, List<FoundEvent> Events);
+
 /// <summary>
 /// Gives a worker's events to the handler, and commits them. It halves the size of its batches after each one that fails. That finds the
 /// event behind an error, and lets a handler go on that uses a key after writing it, or writes too much for one transaction.
@@ -14,8 +16,13 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     /// <summary>Workers that write the same key get their turn well within this time.</summary>
     private static readonly TimeSpan s_maxConflicts = TimeSpan.FromSeconds(5);
 
+    private static readonly AsyncLocal<RunningBatch?> s_current = new();
+
     private int _successes;
     private bool _hasWarned;
+
+    /// <summary>The batch whose handler has called or started the current code, or null.</summary>
+    public static RunningBatch? Current => s_current.Value;
 
     public int Size { get; private set; } = plan.BatchSize;
 
@@ -28,9 +35,10 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
         for (var attempt = 1; attempt <= 2 || Scheduler.Time.GetElapsedTime(startedAt) < s_maxConflicts; attempt++)
         {
             var writes = new StoreTransaction();
-            var missesWrite = await UnseenWrites.FindAsync(writes, () => HandleAsync(events, writes, abort)).AnyContext();
-            if (missesWrite && events.Count > 1) return Shrink(events);
-            if (missesWrite) WarnOnce();
+            var unseen = new UnseenWrites(writes, plan.IsInActor);
+            await unseen.ObserveAsync(plan.Store, () => HandleAsync(events, writes, abort)).AnyContext();
+            if ((unseen.IsFound || unseen.IsSuspected) && events.Count > 1) return Shrink(events);
+            if (unseen.IsFound) WarnOnce();
             try
             {
                 if (await offsets.TryCommitAsync(writes, positions, abort).AnyContext()) return Grow();
@@ -49,6 +57,7 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
 
     private async Task HandleAsync(List<FoundEvent> events, StoreTransaction writes, CancellationToken abort)
     {
+        s_current.Value = new(plan.Journal.Keys.Prefix, plan.Name, events);
         try
         {
             if (events.Count > 0) await plan.HandleAsync(slices, events, writes, abort).AnyContext();

@@ -84,7 +84,8 @@ internal sealed class KeptEvents(JournalPart part, string name)
     /// <summary>The key without an id comes before all others of its offset. The highest offset wraps to a still higher key.</summary>
     private KeyInterval GetRange(long after, long last) => new(_keys.GetKept(after + 1).Memory, _keys.GetKept(unchecked(last + 1)).Memory);
 
-    private async Task<bool> HasUnhandledAsync(KeyName id, CancellationToken cancellationToken)
+    /// <summary>Returns the offset of an ID's last retained record, or zero.</summary>
+    public async Task<long> FindLastAsync(KeyName id, CancellationToken cancellationToken)
     {
         var last = 0L;
         var request = StoreReader.Request(GetRange(after: -1, long.MaxValue), SlotRelease.MaxRecords);
@@ -92,6 +93,12 @@ internal sealed class KeptEvents(JournalPart part, string name)
         await foreach (var page in new StoreReader(part.Other).ReadPagesAsync(request, cancellationToken).AnyContext())
             foreach (var entry in page.Select(stored => _keys.ReadKept(stored.Key)).Where(entry => entry.Id.Span.SequenceEqual(id.Span)))
                 last = entry.LastOffset;
+        return last;
+    }
+
+    private async Task<bool> HasUnhandledAsync(KeyName id, CancellationToken cancellationToken)
+    {
+        var last = await FindLastAsync(id, cancellationToken).AnyContext();
         try
         {
             return last > 0 && (await Registration.ReadAsync(part, name, cancellationToken).AnyContext()).Slot.Needs(id, last);

@@ -53,6 +53,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         if (target is not null) await RequireIssuedAsync(target, cancellationToken).AnyContext();
         var order = (long)Scheduler.NewId();
         await ChangeAsync(name, Order, cancellationToken).AnyContext();
+        if (target == JournalPosition.Start) await ForgetErasuresAsync(name, cancellationToken).AnyContext();
 
         Registration Order(Registration stored, int cluster)
         {
@@ -60,6 +61,8 @@ internal sealed class ProjectionAdmin(JournalRouter router)
 
             // An operator who only lifts a stop may not know of a gap.
             if (target is not null || stored.Halt == Halt.None) next = next with { AcceptedLosses = stored.Account.Losses };
+            if (target is not null || stored.Halt != Halt.ByOperator) next = next with { Defects = Defects.None };
+            if (!stored.Exists) next = next with { Begun = (stored.RaftId, 0) };
 
             // All deleted events stay until a program names its query and its limit.
             if (stored.Slot.MaxKeptBytes == 0)
@@ -117,6 +120,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     {
         await ChangeAsync(name, Remove, cancellationToken).AnyContext();
         foreach (var part in router.Current!.Parts) await new KeptEvents(part, name).ReleaseAllAsync(cancellationToken).AnyContext();
+        await ForgetErasuresAsync(name, cancellationToken).AnyContext();
 
         static Registration Remove(Registration stored, int cluster) => stored with
         {
@@ -125,35 +129,42 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     }
 
     /// <summary>Stops the projections that can have had some of an import's events before. Returns their names.</summary>
-    public async Task<List<string>> StopForImportAsync(IReadOnlySet<string> tags, CancellationToken cancellationToken)
+    /// <param name="events">The persistence IDs of the new events, each with every tag of those events and with null.</param>
+    /// <param name="cancellationToken">Stops the work.</param>
+    public Task<List<string>> StopForImportAsync(
+        IReadOnlyCollection<(string Id, string? Tag)> events, CancellationToken cancellationToken) => ChangeAffectedAsync(
+        stored => events.Where(next => stored.MayHaveForgotten && next.Tag == stored.Slot.Tag).Select(next => next.Id),
+        stored => Stop(stored, Halt.AfterImport), cancellationToken);
+
+    /// <summary>These imported IDs lack their deleted events. That is a gap for each projection whose copies were erased.</summary>
+    public Task<List<string>> MarkGapsAsync(IReadOnlyCollection<string> ids, CancellationToken cancellationToken) =>
+        ChangeAffectedAsync(stored => stored.CopyErasures > 0 ? ids : [], stored => stored with { AcceptedLosses = -1 }, cancellationToken);
+
+    /// <summary>Changes each projection whose <see cref="ErasedIdFilter"/> matches one of the selected IDs. Returns their names.</summary>
+    private async Task<List<string>> ChangeAffectedAsync(
+        Func<Registration, IEnumerable<string>> selectIds, Func<Registration, Registration> change, CancellationToken cancellationToken)
     {
-        List<string> stopped = [];
+        List<string> changed = [];
         foreach (var name in await ListNamesAsync(cancellationToken).AnyContext())
         {
-            if (!(await ReadAsync(name, cancellationToken).AnyContext()).Any(IsAffected)) continue;
-            await ChangeAsync(name, (stored, _) => Stop(stored, Halt.AfterImport), cancellationToken).AnyContext();
-            stopped.Add(name);
+            foreach (var stored in await ReadAsync(name, cancellationToken).AnyContext())
+            {
+                if (stored is not { Exists: true, Halt: not Halt.Removed }) continue;
+                var erased = await ErasedIdFilter.ReadAsync(stored, cancellationToken).AnyContext();
+                if (!selectIds(stored).Any(erased.MayContain)) continue;
+                await ChangeAsync(name, (now, _) => change(now), cancellationToken).AnyContext();
+                changed.Add(name);
+                break;
+            }
         }
 
-        return stopped;
-
-        bool IsAffected(Registration stored) => stored is { Exists: true, MayHaveForgotten: true, Halt: not Halt.Removed }
-            && (stored.Slot.Tag is not { } tag || tags.Contains(tag));
+        return changed;
     }
 
-    /// <summary>An imported id lacks its deleted events. That is a gap for each projection whose copies an erasure has taken.</summary>
-    public async Task<List<string>> MarkGapsAsync(CancellationToken cancellationToken)
+    private async Task ForgetErasuresAsync(string name, CancellationToken cancellationToken)
     {
-        List<string> marked = [];
-        foreach (var name in await ListNamesAsync(cancellationToken).AnyContext())
-        {
-            var clusters = await ReadAsync(name, cancellationToken).AnyContext();
-            if (!clusters.Any(stored => stored is { CopyErasures: > 0, Halt: not Halt.Removed })) continue;
-            await ChangeAsync(name, (stored, _) => stored with { AcceptedLosses = -1 }, cancellationToken).AnyContext();
-            marked.Add(name);
-        }
-
-        return marked;
+        foreach (var stored in await ReadAsync(name, cancellationToken).AnyContext())
+            await ErasedIdFilter.ClearAsync(stored, cancellationToken).AnyContext();
     }
 
     /// <summary>An operator's stop does not hide a weightier reason.</summary>

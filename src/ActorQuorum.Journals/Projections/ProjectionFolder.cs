@@ -4,12 +4,17 @@ using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Appends.Slots;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>The slices that a process works on, and its problem or an empty text.</summary>
-internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string Problem);
+internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string Problem)
+{
+    /// <summary>The <see cref="ProjectionPlan.QueryId"/>, or empty for an older process, which halts if the slot's tag changes.</summary>
+    public string QueryId { get; init; } = "";
+}
 
 /// <summary>The source of a projection's offsets.</summary>
 /// <param name="KeyPrefix">The journal.</param>
@@ -33,6 +38,7 @@ internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
 internal sealed class ProjectionFolder
 {
     private const int MaxProblemLength = 2000;
+    private const string QueryMarker = " query=";
 
     private const string UnknownAfterRestore =
         "It is new to a journal that was once restored. If it ran before that restore, rebuild its read model, which may contain lost "
@@ -103,6 +109,17 @@ internal sealed class ProjectionFolder
         }
     }
 
+    /// <summary>Returns the folder of a registered projection, or null if its offsets are in another store.</summary>
+    public static async Task<ProjectionFolder?> FindAsync(QuorumStore store, Registration stored, CancellationToken stop)
+    {
+        var keyPrefix = stored.Part.Keys.Prefix;
+        var folder = await ReadAsync(store, $"{ProjectionPlan.Root}{stored.Name}/", stop).AnyContext();
+        if (folder.RaftId != stored.OffsetsIn) return null;
+        return folder.Source?.KeyPrefix == keyPrefix
+            ? folder
+            : await ReadAsync(store, $"{folder.Path}{OtherJournals}{keyPrefix}/", stop).AnyContext();
+    }
+
     public static async Task<ProjectionFolder> ReadAsync(QuorumStore store, string path, CancellationToken stop)
     {
         var request = StoreReader.Request(StoreRange.Between($"{path}offsets/", $"{path}source\0").Interval, limit: 0);
@@ -120,6 +137,10 @@ internal sealed class ProjectionFolder
 
     /// <exception cref="InvalidDataException">The offsets are damaged.</exception>
     public List<JournalPosition> ReadPositions() => WorkerOffsets.Read(OffsetPrefix, GetEntries(OffsetPrefix));
+
+    /// <inheritdoc cref="ReadPositions"/>
+    public List<PassedSlices> ReadPassed(int cluster) =>
+        ReadPositions().ConvertAll(position => new PassedSlices(position.Slices.Last, position.GetOffset(cluster)));
 
     /// <summary>Stores the source, and a position if there is one. Returns false if this folder is outdated.</summary>
     public Task<bool> TrySetAsync(OffsetSource source, JournalPosition? position, CancellationToken stop)
@@ -143,7 +164,8 @@ internal sealed class ProjectionFolder
         TryCommitAsync(new StoreTransaction().Put(ClaimPrefix + claim.Id, Encode(claim), lease), stop);
 
     private static Bytes Encode(ProcessClaim claim) => Encoding.UTF8.GetBytes(
-        $"{string.Join(' ', claim.Slices.OrderBy(own => own.First))}\n{claim.Problem[..Math.Min(claim.Problem.Length, MaxProblemLength)]}");
+        $"{string.Join(' ', claim.Slices.OrderBy(own => own.First))}{QueryMarker}{claim.QueryId}\n"
+        + claim.Problem[..Math.Min(claim.Problem.Length, MaxProblemLength)]);
 
     private static long ReadNumber(string text) => long.TryParse(text, CultureInfo.InvariantCulture, out var number) ? number : 0;
 
@@ -188,7 +210,10 @@ internal sealed class ProjectionFolder
     {
         var lines = entry.Value.ToString().Split('\n', 2);
         var slices = lines[0].Split(' ').Select(range => JournalPosition.Parse($"{range}:0:0")?.Slices).OfType<SliceRange>();
-        return new(entry.Key.ToString()[ClaimPrefix.Length..], [.. slices], lines.ElementAtOrDefault(1) ?? "");
+        return new(entry.Key.ToString()[ClaimPrefix.Length..], [.. slices], lines.ElementAtOrDefault(1) ?? "")
+        {
+            QueryId = lines[0].Split(QueryMarker).ElementAtOrDefault(1) ?? "",
+        };
     }
 
     /// <summary>No process, claim or source may be newer than this folder. So a late request changes nothing either.</summary>

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Stores;
 
@@ -34,6 +35,15 @@ internal sealed record ProjectionPlan(
 
     /// <summary>Gets each error of a worker, and each new problem of the process.</summary>
     public Action<ProjectionProblem>? Failed { get; init; }
+
+    /// <summary>Is called when the lag begins to exceed <see cref="MaxLag"/>.</summary>
+    public Action FellBehind { get; init; } = () => { };
+
+    /// <summary>Says whether the calling thread runs an actor, which the handler may have asked to read the read model.</summary>
+    public Func<bool>? IsInActor { get; init; }
+
+    /// <summary>Identifies the query in this process's claim.</summary>
+    public string QueryId => Tag is null ? "all" : Convert.ToHexStringLower(KeyName.Of(Tag).Span);
 
     public Remedies Remedies => new(Name, Journal.Keys.Prefix);
 }

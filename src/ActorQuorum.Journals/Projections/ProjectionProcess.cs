@@ -121,7 +121,7 @@ internal sealed class ProjectionProcess
         List<SliceRange> taken = [.. _crew.Slices, .. folder.Claims.Where(claim => claim.Id != _id).SelectMany(claim => claim.Slices)];
         var free = wanted.FindAll(own => !taken.Exists(other => other.First <= own.Last && own.First <= other.Last));
         var problem = Status.OwnProblem?.StoredText ?? (free.Count > 0 ? ProjectionStatus.Starting : "");
-        var claim = new ProcessClaim(_id, [.. _crew.Slices, .. free], problem);
+        var claim = new ProcessClaim(_id, [.. _crew.Slices, .. free], problem) { QueryId = _plan.QueryId };
         if (free.Count == 0 && folder.Has(claim, lease)) return;
         if (await folder.TryClaimAsync(claim, lease, stop).AnyContext())
             free.ForEach(own => _crew.Start(folder.OffsetPrefix, own, read => HasUnrecordedRollback || Status.MustRestart(read), lost));
@@ -160,7 +160,7 @@ internal sealed class ProjectionProcess
     {
         using var timeout = new CancellationTokenSource(_plan.Store.Leases.LeaveTimeout, Scheduler.Time);
         folder = await folder.ReadAgainAsync(timeout.Token).AnyContext();
-        await folder.TryClaimAsync(new(_id, [], problem), lease, timeout.Token).AnyContext();
+        await folder.TryClaimAsync(new(_id, [], problem) { QueryId = _plan.QueryId }, lease, timeout.Token).AnyContext();
         foreach (var registrar in Status.Registrars) registrar.Poll(folder, reports: true, timeout.Token);
         await Task.WhenAll(Status.Registrars.Select(registrar => registrar.Round)).WaitAsync(timeout.Token).AnyContext();
     }

@@ -10,12 +10,14 @@ namespace ActorQuorum.Journals.Projections;
 internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, string processId)
 {
     public const string Starting = "A worker is starting.";
+    public const string CatchingUp = "A worker is catching up.";
 
     private static readonly TimeSpan s_maxAge = TimeSpan.FromSeconds(10);
 
     private volatile Reading? _reading;
     private volatile ProjectionProblem? _failure;
     private string? _logged;
+    private bool _wasLate;
 
     /// <summary>One for each cluster.</summary>
     public IReadOnlyList<Registrar> Registrars { get; private set; } = [];
@@ -36,11 +38,11 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     public ProjectionProblem? OwnProblem => Halt
         ?? crew.Workers.Select(worker => worker.Problem).FirstOrDefault(problem => problem is not null)
         ?? (Lag <= plan.MaxLag ? null
-            : new ProjectionProblem(IsLate ? "A worker is further behind than MaxLag." : "A worker is catching up."))
+            : new ProjectionProblem(IsLate ? "A worker is further behind than MaxLag." : CatchingUp))
         ?? (crew.Workers.All(worker => worker.KnowsLag) ? null : new ProjectionProblem(Starting));
 
     public ProjectionProblem? Problem =>
-        Join(Halt, OtherStore, Gap, Waiting, Halt is null ? OwnProblem : null, Failure) ?? Unknown ?? OfOthers;
+        Join(Halt, OtherStore, Defect, Waiting, Halt is null ? OwnProblem : null, Failure) ?? Unknown ?? OfOthers;
 
     private IEnumerable<Registration> Registrations => Registrars.Select(registrar => registrar.Latest).OfType<Registration>();
 
@@ -52,7 +54,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     {
         get
         {
-            var text = Registrations.Select(stored => plan.Remedies.FindHalt(stored, plan.Tag)).FirstOrDefault(halt => halt is not null);
+            var text = Registrations.Select(plan.Remedies.FindHalt).FirstOrDefault(halt => halt is not null);
             if (!HasOrder && _reading?.Folder is { Source: { } source } folder && source.RaftId != folder.RaftId)
                 text = source.RaftId == 0 ? plan.Remedies.SharedName : plan.Remedies.Restored;
             return text is null ? null : new(text) { NeedsDecision = true };
@@ -63,7 +65,8 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     private ProjectionProblem? OtherStore =>
         _reading?.Folder is { } folder && !Registrations.All(folder.Owns) ? new(plan.Remedies.OtherStore) : null;
 
-    private ProjectionProblem? Gap => Registrations.Any(stored => stored.HasGap) ? new(plan.Remedies.Gap) { NeedsDecision = true } : null;
+    private ProjectionProblem? Defect =>
+        plan.Remedies.FindDefects([.. Registrations]) is { } text ? new(text) { NeedsDecision = true } : null;
 
     private ProjectionProblem? Waiting => HasOrder
         ? new("It gets a new position once all its workers have stopped. If that command was interrupted, run it again.")
@@ -118,9 +121,12 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     /// <summary>The workers log their own errors.</summary>
     private void LogChange()
     {
-        var problem = Join(Halt, OtherStore, Gap, Failure);
+        var problem = Join(Halt, OtherStore, Defect, Failure);
         if (problem is not null && problem.Text != _logged) plan.Failed?.Invoke(problem);
         _logged = problem?.Text;
+        var isLate = IsLate && MayWork;
+        if (isLate && !_wasLate) plan.FellBehind();
+        _wasLate = isLate;
     }
 
     private sealed record Reading(ProjectionFolder Folder, long? VacantSince);

@@ -162,7 +162,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     {
         var reader = new StoreReader(part.Other, waitsForQuorum: true);
         var stored = await Registration.ReadAsync(part, reader, plan.Name, stop).AnyContext();
-        if (stored.HasOrder || plan.Remedies.FindHalt(stored, plan.Tag) is not null) throw new WorkerReplacedException();
+        if (stored.HasOrder || plan.Remedies.FindHalt(stored) is not null) throw new WorkerReplacedException();
         _registrations.TryAdd(part.Name, stored);
         _skipped[part.Name] = stored.Skipped;
         if (stored.Account.KeptBytes == 0) return [];

@@ -1,6 +1,5 @@
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends.Slots;
 
 namespace ActorQuorum.Journals.Projections;
 
@@ -68,15 +67,34 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
     private async Task ReportAsync(Registration stored, ProjectionFolder folder, CancellationToken stop)
     {
         if (!folder.Owns(stored)) return;
-        var passed = folder.ReadPositions().ConvertAll(position => new PassedSlices(position.Slices.Last, position.GetOffset(cluster)));
+        var passed = folder.ReadPassed(cluster);
         var next = stored with { IsIdle = folder.IsIdle, Problem = folder.Claims.Find(claim => claim.Problem.Length > 0)?.Problem ?? "" };
+        var ownsOffsets = folder.Source?.RaftId == folder.RaftId;
         if (stored.Halt != Halt.Removed)
-            next = next with { Slot = new(stored.Slot.MaxKeptBytes > 0 ? stored.Slot.Tag : plan.Tag, plan.MaxKeptBytes, passed) };
-        if (stored.Halt != Halt.Removed && folder.Source?.RaftId == folder.RaftId) next = next with { OffsetsIn = folder.RaftId };
-        if (!stored.Exists && passed.TrueForAll(slices => slices.Offset == 0)) next = next with { Begun = (stored.RaftId, 0) };
+        {
+            var tag = stored.Slot.MaxKeptBytes > 0 ? stored.Slot.Tag : plan.Tag;
+            next = FollowQuery(next with { Slot = new(tag, plan.MaxKeptBytes, passed) }, folder);
+            if (ownsOffsets) next = next with { OffsetsIn = folder.RaftId };
+        }
+
+        if (!stored.Exists && (ownsOffsets || passed.TrueForAll(slices => slices.Offset == 0)))
+            next = next with { Begun = (stored.RaftId, 0) };
+
+        // A read model that is restored together with its events contains no lost event that an import could repeat.
+        if (plan.ContinuesAfterRestore && folder.RaftId == stored.RaftId && stored.Begun.RaftId != 0)
+            next = next with { Begun = (stored.RaftId, stored.Begun.Erasures) };
         await stored.TryReplaceAsync(next, stop).AnyContext();
         if (!stored.Exists || stored.Account.KeptBytes > 0)
             await KeptEvents.ReleaseAsync(await ReadAsync(stop).AnyContext(), stop).AnyContext();
+    }
+
+    /// <summary>While the replicas of a rolling deploy have different queries, the slot retains all deleted events.</summary>
+    private Registration FollowQuery(Registration stored, ProjectionFolder folder)
+    {
+        if (folder.Claims.Exists(claim => claim.QueryId.Length == 0)) return stored;
+        var isMixed = folder.Claims.Exists(claim => claim.QueryId != plan.QueryId);
+        if (!isMixed && stored.Slot.Tag == plan.Tag) return stored;
+        return stored with { Slot = stored.Slot with { Tag = isMixed ? null : plan.Tag }, Defects = stored.Defects | Defects.ChangedQuery };
     }
 
     /// <summary>The folder must be older than the order. It is then outdated once a later order is carried out.</summary>

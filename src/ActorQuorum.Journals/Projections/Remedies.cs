@@ -18,7 +18,7 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         "Another journal has used this name, so the read model may contain some of the events already. "
         + $"Empty it and run `{Command} --rebuild`, or choose a position with --from.";
 
-    public string Gap =>
+    private string Gap =>
         "It lacks deleted events, because they exceeded its MaxKeptBytes, or their id was erased and imported. "
         + $"Repair the read model, and run `{Command} --continue`.";
 
@@ -26,22 +26,35 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         "Its name is registered with offsets in another store, so no deleted events are retained for it. Use that Store, or another "
         + $"name. If that store is no longer used, run `{Command} --remove`, and then use --rebuild or --from.";
 
+    public string Abandoned =>
+        "No replica runs it, but the journal retains deleted events for it, which count against the quota. "
+        + $"If it was renamed or is no longer used, run `{Command} --remove`.";
+
+    private string ChangedQuery =>
+        $"Its query has changed, so the earlier events in its read model are those of the former query. After the deploy: {StopAndDecide}.";
+
+    private string MissedErasedEvents =>
+        "Events were erased before it had handled them, so its read model may keep data of an erased persistence ID. "
+        + $"Remove that data, and run `{Command} --continue`.";
+
     private string Decide => $"Empty the read model and run `{Command} --rebuild`, or keep it with --continue.";
 
     private string StopAndDecide => $"Run `{Command} --stop`, empty the read model and use --rebuild, or keep it with --continue";
 
     public static string DescribeQuery(string? tag) => tag is null ? "all events" : $"the tag '{tag}'";
 
-    /// <summary>Returns null if a projection with this query may work, once it has carried out its order.</summary>
-    public string? FindHalt(Registration stored, string? tag)
+    /// <summary>Returns the reasons why the read model may be wrong that do not stop the projection, or null.</summary>
+    public string? FindDefects(IReadOnlyCollection<Registration> clusters)
     {
-        if (stored.HasOrder || stored.Slot.MaxKeptBytes == 0 || stored.Slot.Tag == tag) return FindStop(stored);
-        var changed = $"Its read model was built from {DescribeQuery(stored.Slot.Tag)}, but this replica reads {DescribeQuery(tag)}. "
-            + "First stop all replicas with the former query.";
-        return FindStop(stored) is { } stop ? $"{stop} {changed}" : $"{changed} {StopAndDecide}.";
+        List<string> found = [];
+        if (clusters.Any(stored => stored.HasGap)) found.Add(Gap);
+        if (clusters.Any(stored => stored.Defects.HasFlag(Defects.ChangedQuery))) found.Add(ChangedQuery);
+        if (clusters.Any(stored => stored.Defects.HasFlag(Defects.MissedErasedEvents))) found.Add(MissedErasedEvents);
+        return found.Count == 0 ? null : string.Join(' ', found);
     }
 
-    private string? FindStop(Registration stored) => stored switch
+    /// <summary>Returns null if the projection may work, once it has carried out its order. All replicas get the same result.</summary>
+    public string? FindHalt(Registration stored) => stored switch
     {
         { Halt: Halt.AfterImport } => $"It has stopped after an import, which can repeat events that it has handled. {StopAndDecide}.",
         { Halt: Halt.Removed } => $"It was removed, and can lack the events that were deleted since. {StopAndDecide}.",

@@ -55,6 +55,11 @@ public sealed class ProjectionTests(SharedNode shared) : PluginTestBase(shared)
         {
             if (instrument.Name == "actorquorum.projection.lag" && Equals(tags[0].Value, Name)) lag = value;
         });
+        int? healthy = null;
+        listener.SetMeasurementEventCallback<int>((instrument, value, tags, _) =>
+        {
+            if (instrument.Name == "actorquorum.projection.healthy" && Equals(tags[0].Value, Name)) healthy = value;
+        });
         listener.InstrumentPublished = (instrument, own) =>
         {
             if (instrument.Meter.Name == "ActorQuorum.Projections") own.EnableMeasurementEvents(instrument);
@@ -65,10 +70,11 @@ public sealed class ProjectionTests(SharedNode shared) : PluginTestBase(shared)
         using var host = await StartAsync(workers: 1, _ => throw new InvalidOperationException("no database"), TimeSpan.FromTicks(1));
 
         await Eventually.ShouldBeAsync(
-            async () => await CheckAsync(host) is { Status: HealthStatus.Unhealthy, Description: { } text } && text.Contains("no database"),
+            async () => await CheckAsync(host) is { Status: HealthStatus.Degraded, Description: { } text } && text.Contains("no database"),
             "the check names the cause");
         listener.RecordObservableInstruments();
         lag.ShouldBePositive();
+        healthy.ShouldBe(0);
         await host.StopAsync().InTime();
     }
 

@@ -2,6 +2,8 @@ using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;
 using Akka.Actor;
+using Akka.Actor.Dsl;
+using Akka.Event;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -39,20 +41,36 @@ internal sealed class Application(SimulatedCluster cluster, string name)
     /// <summary>How often a host has found no replica.</summary>
     public int EmptyLists { get; set; }
 
+    /// <summary>The further projections of the hosts that start from now on. They all write to <see cref="Handled"/>.</summary>
+    public Dictionary<string, ProjectionQuery> Extras { get; } = [];
+
+    public HashSet<(string Projection, string Id)> Handled { get; } = [];
+
+    public List<string> Warnings { get; } = [];
+
+    /// <summary>Whether the test fails as soon as a readiness probe of all health checks would.</summary>
+    public bool MustStayReady { get; set; }
+
     private int Starts { get; set; }
 
     public static async Task<HealthReportEntry> CheckAsync(IServiceProvider services, bool isProjection) =>
         (await services.GetRequiredService<HealthCheckService>()
-            .CheckHealthAsync(check => check.Name.Contains(Projection) == isProjection && !check.Name.StartsWith("akka")))
+            .CheckHealthAsync(check =>
+                isProjection ? check.Name.EndsWith(Projection) : !check.Tags.Contains("projection") && !check.Name.StartsWith("akka")))
         .Entries.Values.MinBy(entry => entry.Status);
 
     public static int GetDiscount(ProgramContext program) =>
         program.Services.GetRequiredService<IOptionsMonitor<Prices>>().CurrentValue.Discount;
 
+    public static AkkaConfigurationBuilder RecordWarnings(AkkaConfigurationBuilder akka, List<string> warnings) =>
+        akka.WithActors((system, _) => system.EventStream.Subscribe<Warning>(
+            system.ActorOf(actor => actor.Receive<Warning>((warning, _) => warnings.Add($"{warning.Message}")))));
+
     public void AddHost()
     {
         var workers = 1 + cluster.Random.Next(3);
-        var host = cluster.StartHost($"{name}-{++Starts}", builder => Register(builder, workers));
+        var extras = Extras.ToDictionary();
+        var host = cluster.StartHost($"{name}-{++Starts}", builder => Register(builder, workers, extras));
         Hosts.Add(host);
         cluster.RunUntil(() => host.IsCompleted, "the host has started", withinSeconds: 60);
     }
@@ -73,13 +91,13 @@ internal sealed class Application(SimulatedCluster cluster, string name)
         return await actor.Ask<string>(letters, timeout.Token);
     }
 
-    private void Register(HostApplicationBuilder builder, int workers)
+    private void Register(HostApplicationBuilder builder, int workers, Dictionary<string, ProjectionQuery> extras)
     {
         builder.AddQuorumClient("quorum").AddQuorumConfiguration("settings/");
         builder.Services.AddOptions<Prices>().BindConfiguration("Prices").KeepLastValid();
         builder.Services.AddHealthChecks().AddActorQuorum("ready");
         builder.Services.AddQuorumDiscovery().AddQuorumRegistration(name, new() { HealthChecks = check => check.Name == "ready" });
-        builder.Services.AddAkka(name, (akka, services) => akka
+        builder.Services.AddAkka(name, (akka, services) => extras.Aggregate(RecordWarnings(akka, Warnings), AddExtra)
             .WithQuorum(services.GetRequiredService<QuorumStore>())
             .WithQuorumPersistence(options => options.KeyPrefix = name)
             .WithQuorumProjection(
@@ -93,6 +111,11 @@ internal sealed class Application(SimulatedCluster cluster, string name)
                 }));
         builder.Services.AddSingleton(this).AddLeaderHostedService<Writer>($"leader-{name}").AddHostedService<Monitor>();
     }
+
+    private AkkaConfigurationBuilder AddExtra(AkkaConfigurationBuilder akka, KeyValuePair<string, ProjectionQuery> extra) =>
+        akka.WithQuorumProjection(
+            extra.Key, extra.Value, async batch => Handled.UnionWith(batch.Events.Select(found => (extra.Key, found.PersistenceId))),
+            options => options.Workers = 3);
 
     private async Task WriteAsync(ProgramContext program, CancellationToken stop)
     {
@@ -113,6 +136,13 @@ internal sealed class Application(SimulatedCluster cluster, string name)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(500), program.Time, stop);
             if (await ListReplicasAsync(program) is []) EmptyLists++;
+            if (MustStayReady)
+            {
+                var probe = await program.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(stop);
+                probe.Entries.Values.Where(entry => entry.Status == HealthStatus.Unhealthy).Select(entry => entry.Description)
+                    .ShouldBeEmpty($"{program.Name} must stay ready under ordinary events");
+            }
+
             var due = cluster.Now - s_statedLag;
             if (await CheckAsync(program.Services, isProjection: true) is not { Status: HealthStatus.Healthy }) continue;
             View.Acknowledged.Where(next => next.At < due && View.Rows.GetValueOrDefault(next.Id).Number < next.Number)

@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Searches;
 
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
 
-/// <summary>Real hosts run under faults and operators. One rule holds everywhere: what reports Healthy equals the truth.</summary>
+/// <summary>Real hosts run under faults and operators. Whatever reports Healthy is true, and ordinary events trip no guard.</summary>
 public sealed class HostSearchTests
 {
     internal static SearchOptions Options { get; } = new()
@@ -11,11 +11,13 @@ public sealed class HostSearchTests
         Seeds = 8, Duration = TimeSpan.FromSeconds(15), Tolerates = error => error.GetBaseException() is IOException,
     };
 
+    public static TheoryData<string> OrdinaryEvents => [.. ProjectionEpisodes.Names];
+
     [Fact]
     [Trait("Length", "long")]
     public void Whatever_is_healthy_equals_the_truth() => FaultSearch.Run(RunSeed, Options);
 
-    /// <summary>Each seed has the next episode in turn, and one that it draws.</summary>
+    /// <summary>Each seed has an ordinary event, a random episode, and the next episode in turn.</summary>
     internal static void RunSeed(SimulatedCluster cluster, SeededFaults faults)
     {
         var random = cluster.Random;
@@ -23,6 +25,7 @@ public sealed class HostSearchTests
         var billing = random.Next(3) == 0 ? Start(new(cluster, "billing") { Deletes = true }, hosts: 1) : null;
         faults.Run();
         new Operator(cluster, shop).Check();
+        new ProjectionEpisodes(cluster, shop).Run(ProjectionEpisodes.Names[cluster.Seed % (ulong)ProjectionEpisodes.Names.Length]);
 
         var episodes = new Episodes(cluster, shop);
         Action[] all =
@@ -68,6 +71,16 @@ public sealed class HostSearchTests
         };
         episode();
     }, Options with { Seeds = 1, Faults = SearchFaults.None, Duration = TimeSpan.FromSeconds(8), SettleTime = default });
+
+    [Theory]
+    [Trait("Length", "medium")]
+    [MemberData(nameof(OrdinaryEvents))]
+    public void Replicas_stay_ready_and_projections_progress(string name) => SimulatedCluster.Replay(
+        seed: 1, seed => new(1, seed), cluster =>
+        {
+            cluster.RunUntilConverged();
+            new ProjectionEpisodes(cluster, Start(new(cluster, "shop") { Deletes = true }, hosts: 2)).Run(name);
+        });
 
     private static Application Start(Application application, int hosts)
     {

@@ -75,14 +75,14 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
         }
     });
 
-    private static async Task<List<ExportItem>> ListAsync(IAsyncEnumerable<ExportItem> export)
+    public static async Task<List<ExportItem>> ListAsync(IAsyncEnumerable<ExportItem> export)
     {
         List<ExportItem> items = [];
         await foreach (var item in export) items.Add(item);
         return items;
     }
 
-    private SlicedSnapshots Open(QuorumStore store)
+    public SlicedSnapshots Open(QuorumStore store)
     {
         var links = new ClusterLinks(new Dictionary<string, QuorumStore> { [JournalMap.FirstName] = store }, _ => store);
         var router = new JournalRouter(links, new(application.Name));

@@ -151,12 +151,12 @@ public sealed class ProjectionControlTests : ProjectionRig
     });
 
     [Fact]
-    public void Another_query_under_the_same_name_waits_for_a_decision() => Run(() =>
+    public void Another_query_under_the_same_name_is_reported_until_a_decision() => Run(() =>
     {
         Start(AppendAsync);
         Cluster.Stop(Host);
         Start(AppendAsync, tag: "red");
-        ShouldBe(HealthStatus.Unhealthy, "built from all events, but this replica reads the tag 'red'");
+        ShouldBe(HealthStatus.Unhealthy, "query has changed");
 
         Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
 

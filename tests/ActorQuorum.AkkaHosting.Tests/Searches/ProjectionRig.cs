@@ -15,7 +15,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
 
-/// <summary>A cluster in virtual time, with a host that runs one projection.</summary>
+/// <summary>A cluster in virtual time, with a host that runs one projection and has opted in to the status Unhealthy.</summary>
 public abstract class ProjectionRig
 {
     private protected const string Name = "view";
@@ -25,6 +25,8 @@ public abstract class ProjectionRig
     private protected static PersistenceKeys Keys { get; } = new(PersistenceKeys.DefaultPrefix);
 
     private protected List<int> Batches { get; } = [];
+
+    private protected List<string> Warnings { get; } = [];
 
     private protected SimulatedCluster Cluster { get; private set; } = null!;
 
@@ -62,7 +64,8 @@ public abstract class ProjectionRig
         Func<ProjectionBatch, Task> handle, int batchSize = 32, string? tag = null,
         Action<QuorumProjectionOptions, QuorumStore>? set = null)
     {
-        Host = Cluster.StartHost($"h{++_starts}", builder => builder.Services.AddHealthChecks().Services.AddAkka("a", (akka, own) => akka
+        Host = Cluster.StartHost($"h{++_starts}", builder => builder.Services.AddAkka("a", (akka, own) => Application
+            .RecordWarnings(akka, Warnings)
             .WithQuorum(own.GetRequiredService<QuorumStore>())
             .WithQuorumPersistence()
             .WithQuorumProjection(Name, tag is null ? ProjectionQuery.AllEvents : ProjectionQuery.ByTag(tag), CountAsync, options =>
@@ -71,7 +74,9 @@ public abstract class ProjectionRig
                 options.MaxKeptBytes = 1000;
                 options.MaxBackoff = TimeSpan.FromSeconds(1);
                 set?.Invoke(options, own.GetRequiredService<QuorumStore>());
-            })));
+            }))
+            .PostConfigure<HealthCheckServiceOptions>(options => options.Registrations.Single().FailureStatus = HealthStatus.Unhealthy)
+            .AddHealthChecks());
         Cluster.RunFor(TimeSpan.FromSeconds(8));
 
         Task CountAsync(ProjectionBatch batch)

@@ -77,12 +77,15 @@ public sealed class ProjectionSlipTests : ProjectionRig
         });
 
         Operate(admin => admin.OrderAsync(Name, null, default));
-        ShouldBe(imports ? HealthStatus.Unhealthy : HealthStatus.Healthy, imports ? "lacks deleted events" : "");
+        ShouldBe(HealthStatus.Unhealthy, imports ? "lacks deleted events" : "behind. Events were erased before");
         Operate(admin => admin.OrderAsync(Name, null, default));
         ShouldBe(HealthStatus.Healthy);
 
+        Operate(admin => admin.MarkGapsAsync(["unrelated"], default));
+        ShouldBe(HealthStatus.Healthy);
+
         // The erased copies can also have been those of an id that is imported later.
-        Operate(admin => admin.MarkGapsAsync(default));
+        Operate(admin => admin.MarkGapsAsync(["a"], default));
         ShouldBe(HealthStatus.Unhealthy, "lacks deleted events");
     });
 
@@ -185,8 +188,8 @@ public sealed class ProjectionSlipTests : ProjectionRig
     public void A_worker_drops_the_copies_that_are_erased_after_it_has_read_them() => Run(() =>
     {
         Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
-        Write(Record("a", 1, count: 9));
-        Delete(to: 9);
+        Write(Record("a", 1, count: 19));
+        Delete(to: 19);
         Start(batch => Task.Delay(TimeSpan.FromSeconds(3), batch.Services.GetRequiredService<TimeProvider>()), batchSize: 1);
 
         Cluster.Run(program => new IdEraser(Route(program), "a").EraseAsync(waitsForFiles: false, default));
@@ -196,7 +199,7 @@ public sealed class ProjectionSlipTests : ProjectionRig
         Cluster.RunFor(TimeSpan.FromSeconds(10));
 
         Batches.ShouldBeEmpty();
-        ShouldBe(HealthStatus.Healthy);
+        ShouldBe(HealthStatus.Unhealthy, "is 0 s behind. Events were erased before");
     });
 
     [Fact]
@@ -207,7 +210,7 @@ public sealed class ProjectionSlipTests : ProjectionRig
         StopHost();
         Start(AppendAsync, tag: "red");
 
-        ShouldBe(HealthStatus.Unhealthy, "operator has stopped.*reads the tag 'red'");
+        ShouldBe(HealthStatus.Unhealthy, "operator has stopped.*query has changed");
     });
 
     private int CountWarningsOfNew(string name, bool continues) => Cluster.Run(async program =>

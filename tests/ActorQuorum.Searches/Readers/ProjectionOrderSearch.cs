@@ -20,11 +20,14 @@ internal sealed class ProjectionOrderSearch(Random random, QuorumStore store, Mo
     private async Task RunAsync()
     {
         Func<Task>[] episodes =
-            [PauseAsync, OvertakeAsync, RestoreOffsetsAsync, RestoreJournalAsync, DamageAsync, RetagAsync, ShareNameAsync, ImportAsync];
+        [
+            PauseAsync, OvertakeAsync, RestoreOffsetsAsync, RestoreJournalAsync, DamageAsync, RetagAsync, ShareNameAsync, ImportAsync,
+            EraseSlowAsync, EraseInHandlerAsync,
+        ];
         random.Shuffle(episodes);
         await _fleet.JoinAsync();
         (await _fleet.Admin.HasDeletedEventsAsync(default)).ShouldBeFalse();
-        await CheckImportAsync("t", stops: false);
+        await CheckImportAsync(journal.Ids[0], "t", stops: false);
         foreach (var episode in episodes)
         {
             if (random.OneIn(6)) await journal.GrowAsync();
@@ -41,8 +44,8 @@ internal sealed class ProjectionOrderSearch(Random random, QuorumStore store, Mo
 
     private Task ContinueAsync() => _fleet.Admin.OrderAsync(Name, null, default);
 
-    private async Task CheckImportAsync(string tag, bool stops) =>
-        (await _fleet.Admin.StopForImportAsync(new HashSet<string> { tag }, default)).Count.ShouldBe(stops ? 1 : 0);
+    private async Task CheckImportAsync(string id, string tag, bool stops) =>
+        (await _fleet.Admin.StopForImportAsync([(id, tag), (id, null)], default)).Count.ShouldBe(stops ? 1 : 0);
 
     private async Task DecideAsync(string problem)
     {
@@ -152,8 +155,10 @@ internal sealed class ProjectionOrderSearch(Random random, QuorumStore store, Mo
         await _fleet.LeaveAllAsync();
         _fleet.Tag = _fleet.Tag is null ? "t" : null;
         await _fleet.JoinAsync();
-        await _fleet.CheckProblemAsync("this replica reads", needsDecision: true);
-        await _fleet.CheckViewAsync();
+        await _fleet.CheckProblemAsync("query has changed", needsDecision: true);
+        await _fleet.WriteAsync(tag: "t");
+        await PassAsync(3);
+        (await _fleet.Admin.DescribeAsync(Name, default)).Next.ShouldBeNull("a projection with a changed query must progress");
         await _fleet.RebuildAsync();
     }
 
@@ -174,13 +179,43 @@ internal sealed class ProjectionOrderSearch(Random random, QuorumStore store, Mo
         await other.LeaveAllAsync();
     }
 
+    /// <summary>An erasure waits for a slow handler up to its limit, and the projection reports a defect only beyond that.</summary>
+    private async Task EraseSlowAsync()
+    {
+        var id = random.Pick(journal.Ids);
+        var isOvertaken = random.OneIn(2);
+        var delay = PassAsync(isOvertaken ? 18 : random.Next(10));
+        _fleet.OnEvent = (_, _, _) => delay;
+        var events = await _fleet.WriteAsync(id, "t");
+        if (random.OneIn(2)) await journal.DeleteToAsync(events[^1]);
+        await journal.EraseAsync(id);
+        await _fleet.CheckViewAsync(isOvertaken ? events : []);
+        if (!isOvertaken) return;
+        await _fleet.CheckProblemAsync("erased before", needsDecision: true);
+        await PassAsync(5);
+        await _fleet.RebuildAsync();
+    }
+
+    private async Task EraseInHandlerAsync()
+    {
+        var written = new TaskCompletionSource<ModelEvent>();
+        _fleet.OnEvent = async (found, _, _) =>
+        {
+            if (found.Event.Manifest == (await written.Task).Name) await journal.EraseAsync(found.PersistenceId);
+        };
+        written.SetResult((await _fleet.WriteAsync(tag: "t"))[^1]);
+        await PassAsync(3);
+        await _fleet.CheckViewAsync();
+    }
+
     private async Task ImportAsync()
     {
-        await journal.EraseAsync(random.Pick(journal.Events).Id);
+        var id = random.Pick(journal.Events).Id;
+        await journal.EraseAsync(id);
         var removes = random.OneIn(3);
         if (removes) await _fleet.Admin.RemoveAsync(Name, default);
-        await CheckImportAsync("u", stops: !removes && _fleet.Tag is null);
-        await CheckImportAsync("t", stops: !removes);
+        await CheckImportAsync(id, "u", stops: !removes && _fleet.Tag is null);
+        await CheckImportAsync(id, "t", stops: !removes);
         if (random.OneIn(2)) await _fleet.Admin.StopAsync(Name, default);
         await PassAsync(2);
         (await _fleet.Admin.ReadAsync(Name, default)).ShouldAllBe(stored => (stored.Slot.MaxKeptBytes == 0) == removes);

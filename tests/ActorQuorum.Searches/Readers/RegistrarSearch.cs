@@ -95,7 +95,7 @@ internal sealed class RegistrarSearch(Random random)
         if (isRestored) _site.Restore("first", _site["first"].SaveBackup());
         (await PollAsync()).MayWork.ShouldBe(stored == end && !isRestored);
         (await ReadPositionAsync()).ShouldBe($"{(stored == end ? end : JournalPosition.Start)}");
-        (await Admin.ReadAsync(Name, default))[0].MayHaveForgotten.ShouldBe(stored == end);
+        (await Admin.ReadAsync(Name, default))[0].MayHaveForgotten.ShouldBe(stored == end && isRestored);
     }
 
     private async Task OrderAsync()
@@ -162,11 +162,18 @@ internal sealed class RegistrarSearch(Random random)
     {
         await WriteAsync();
         var (file, _) = await _site.Connect().ExportAsync(_id);
-        var erases = random.OneIn(2);
+        var erases = !random.OneIn(3);
+        var isRelated = erases && random.OneIn(2);
         if (erases) await _site.Connect().EraseAsync(_id, default);
-        else file = [new ExportedEvent(new(0, $"new-{random.Next()}", ListActor.ToEvent(1, 0, "writer")))];
-        (await _site.Connect().ImportAsync(file)).StoppedProjections.Count.ShouldBe(erases ? 1 : 0);
-        (await PollAsync()).MayWork.ShouldBe(!erases);
+
+        // An older tool does not store the hash of the erased ID.
+        var lacksHash = erases && random.OneIn(3);
+        foreach (var stored in lacksHash ? await Admin.ReadAsync(Name, default) : []) await ErasedIdFilter.ClearAsync(stored, default);
+        if (!isRelated) file = [new ExportedEvent(new(0, $"new-{random.Next()}", ListActor.ToEvent(1, 0, "writer")))];
+        var stops = isRelated || lacksHash;
+        (await _site.Connect().ImportAsync(file)).StoppedProjections.Count
+            .ShouldBe(stops ? 1 : 0, $"stopped projections after an import with {new { erases, isRelated, lacksHash }}");
+        (await PollAsync()).MayWork.ShouldBe(!stops);
         (await _site.Connect().ImportAsync(file)).StoppedProjections.ShouldBeEmpty();
     }
 

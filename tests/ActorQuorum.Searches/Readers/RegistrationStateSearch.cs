@@ -56,7 +56,7 @@ internal sealed class RegistrationStateSearch(Random random)
             Halt = random.OneIn(3) ? random.Pick(Enum.GetValues<Halt>()) : Halt.None, IsIdle = random.OneIn(2),
             Order = 7, OrderedIn = random.Pick(0, 0, 0, Own, Former), Target = JournalPosition.Start, Skipped = [3],
             AcceptedLosses = random.Pick(0, 0, -1), CopyErasures = random.Pick(0, 2), Begun = (random.Pick(Own, Former), 0),
-            OffsetsIn = random.Pick(0, Own, _source, Oldest, Foreign),
+            OffsetsIn = random.Pick(0, Own, _source, Oldest, Foreign), Defects = (Defects)random.Pick(0, 0, 0, 1, 2, 3),
             Slot = new(random.Pick("t", "t", "t", "u", null), random.Pick(0, 999, 999), ProjectionSlot.At(0)),
         });
         await random.Pick<Func<Task>>(JudgeAsync, JudgeAsync, ReportAsync, OrderAsync, ImportAsync)();
@@ -89,16 +89,16 @@ internal sealed class RegistrationStateSearch(Random random)
         var before = _site.Revisions;
         await PollAsync(reports: false);
         _site.Revisions.ShouldBe(before);
-        var hasOtherQuery = !_drawn.HasOrder && _drawn.Slot is { MaxKeptBytes: > 0, Tag: not "t" };
         var isRestored = _drawn.HasOrder ? _drawn.OrderedIn != Own : _source != Own;
-        var isHalted = _drawn.Halt != Halt.None || hasOtherQuery || isRestored;
-        var isLogged = isHalted || _drawn.HasGap || _drawn.OffsetsIn == Foreign;
+        var isHalted = _drawn.Halt != Halt.None || isRestored;
+        var isLogged = isHalted || _drawn.HasGap || _drawn.Defects != Defects.None || _drawn.OffsetsIn == Foreign;
         Status.MayWork.ShouldBe(!isHalted && !_drawn.HasOrder);
         (Status.Problem is not null).ShouldBe(isLogged || _drawn.HasOrder);
         Names("another store").ShouldBe(_drawn.OffsetsIn == Foreign);
         Names("lacks deleted events").ShouldBe(_drawn.HasGap);
         Names("new position").ShouldBe(_drawn.HasOrder);
-        Names("this replica reads").ShouldBe(hasOtherQuery && !isRestored);
+        Names("query has changed").ShouldBe(_drawn.Defects.HasFlag(Defects.ChangedQuery));
+        Names("erased before").ShouldBe(_drawn.Defects.HasFlag(Defects.MissedErasedEvents));
         Names("Another journal").ShouldBe(_source == 0 && !_drawn.HasOrder);
         Names("projections p --key-prefix j").ShouldBe(isLogged);
         (Status.OwnProblem?.NeedsDecision == true).ShouldBe(isHalted);
@@ -133,6 +133,7 @@ internal sealed class RegistrationStateSearch(Random random)
         Status.Registrars[0].Latest!.OrderedIn.ShouldBe(isCarriedOut ? 0 : _drawn.OrderedIn);
         stored.OffsetsIn.ShouldBe(isCarriedOut || (isReported && _source == Own) ? Own : _drawn.OffsetsIn);
         stored.Slot.MaxKeptBytes.ShouldBe(isCarriedOut || isReported ? Plan.MaxKeptBytes : _drawn.Slot.MaxKeptBytes);
+        if (isReported && _drawn.Slot.MaxKeptBytes > 0) stored.Slot.Tag.ShouldBe(_drawn.Slot.Tag, "a new tag would halt an older process");
         stored.Begun.ShouldBe(_drawn.Begun);
         if (!_drawn.HasOrder) stored.IsIdle.ShouldBe(isIdle);
     }
@@ -164,7 +165,7 @@ internal sealed class RegistrationStateSearch(Random random)
         var import = await _site.Connect().ImportAsync(file);
         var getsEvents = events.Skip(known).Any(next => next.Tags[0] == (_drawn.Slot.Tag ?? next.Tags[0]));
         var stops = getsEvents && _drawn is { Begun.RaftId: Former, Halt: not Halt.Removed };
-        var leavesGap = first > 1 && known == 0 && _drawn is { CopyErasures: > 0, Halt: not Halt.Removed };
+        var leavesGap = first > 1 && known == 0 && _drawn is { CopyErasures: > 0, Begun.RaftId: Former, Halt: not Halt.Removed };
         (import.StoppedProjections.Count > 0, import.IncompleteProjections.Count > 0).ShouldBe((stops, leavesGap));
         var stored = await ReadAsync();
         (stored.Halt, stored.HasGap).ShouldBe((stops ? Halt.AfterImport : _drawn.Halt, leavesGap || _drawn.HasGap));

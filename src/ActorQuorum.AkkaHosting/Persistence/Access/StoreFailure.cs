@@ -10,7 +10,8 @@ internal static class StoreFailure
         var remedy = cause.Error switch
         {
             QuorumError.NoSpace =>
-                " The store is full. Delete events or snapshots, raise the quota that is full, or free disk space.",
+                " The store is full. Delete events or snapshots, raise the quota that is full, or free disk space."
+                + " If deletes free nothing, `aq journal projections` shows which projection retains the events.",
             QuorumError.TooLarge => " Set max-write-size and chunk-size below the nodes' limits.request-size, or raise that limit.",
             _ when cause.Cause == FailureCause.CannotConnect => "",
             QuorumError.NoLeader or QuorumError.TimedOut or QuorumError.LeaderUnreachable when !EtcdErrors.IsStarting(cause.Message) =>

@@ -5,6 +5,7 @@ using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 
@@ -22,6 +23,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
     private readonly Lazy<Parts> _parts;
 
     private readonly PluginSettings _settings;
+    private readonly RetentionMonitor _retention = new(Context.GetLogger());
 
     /// <summary>Whether the current message comes from a program that writes without a persistent actor, such as a migration.</summary>
     private bool _isImport;
@@ -130,6 +132,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
                     .ConfigureAwait(false);
                 return true;
             }).ConfigureAwait(false);
+            _retention.OnDeleted(router, persistenceId);
         }
         catch (QuorumException e)
         {

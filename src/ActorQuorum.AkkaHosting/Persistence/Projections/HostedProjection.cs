@@ -39,7 +39,9 @@ internal sealed class HostedProjection(
         }
         """;
 
-    public async Task StartAsync(ActorSystem system)
+    public string Name => name;
+
+    public void Start(ActorSystem system)
     {
         var process = _process = new(CreatePlan(system), options.Workers, s_timeToLive);
         var stop = new CancellationTokenSource();
@@ -62,6 +64,11 @@ internal sealed class HostedProjection(
             stop.Cancel();
             abort.Cancel();
         });
+    }
+
+    public async Task WaitForRegistrationAsync(ActorSystem system)
+    {
+        var process = _process!;
         await process.Begun.WaitAsync(s_startPatience, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (process.Begun.IsCompleted) return;
         Logging.GetLogger(system, MeterName).Warning(
@@ -89,6 +96,9 @@ internal sealed class HostedProjection(
         meter?.CreateObservableGauge(
             "actorquorum.projection.lag", () => new Measurement<double>(process.Status.Lag.TotalSeconds, tag),
             "s", "The age of the oldest event that a worker of this process has not handled.");
+        meter?.CreateObservableGauge(
+            "actorquorum.projection.healthy", () => new Measurement<int>(process.Status.Problem is null ? 1 : 0, tag),
+            description: "1 while the projection's health check is healthy, and otherwise 0.");
         await process.RunAsync(stop, abort).ConfigureAwait(false);
     }
 
@@ -110,6 +120,8 @@ internal sealed class HostedProjection(
             MaxLag = options.MaxLag,
             MaxKeptBytes = options.MaxKeptBytes,
             Failed = problem => log.Warning(problem.Cause, "The projection {0} has a problem. {1}", name, problem.Text),
+            FellBehind = () => log.Warning("The projection {0} is further behind than its MaxLag. Check its handler.", name),
+            IsInActor = () => !ActorCell.GetCurrentSelfOrNoSender().IsNobody(),
         };
 
         async Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> found, StoreTransaction writes, CancellationToken stop)

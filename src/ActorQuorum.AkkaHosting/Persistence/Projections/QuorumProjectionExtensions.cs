@@ -9,13 +9,13 @@ namespace ActorQuorum.AkkaHosting;
 /// <summary>Adds projections of a journal to an actor system that Akka.Hosting creates.</summary>
 public static class QuorumProjectionExtensions
 {
-    /// <summary>Two projections with one name would each get a part of the events.</summary>
-    private static readonly ConditionalWeakTable<AkkaConfigurationBuilder, HashSet<string>> s_names = [];
+    private static readonly ConditionalWeakTable<AkkaConfigurationBuilder, List<HostedProjection>> s_projections = [];
 
     /// <summary>
     /// Adds a projection, which builds a read model by passing each event of a query to a handler at least once. All replicas that make
     /// this call share the work. The projection stores its offsets, retries a batch after an error, and registers the health check
-    /// <c>quorum-projection-NAME</c>. You must also call <c>WithQuorumPersistence</c>.
+    /// <c>quorum-projection-NAME</c>, whose failure status is <see cref="HealthStatus.Degraded"/> so that it does not fail a readiness
+    /// probe. You must also call <c>WithQuorumPersistence</c>.
     /// </summary>
     /// <param name="builder">The builder.</param>
     /// <param name="name">1 to 64 letters, digits, dots, hyphens and underscores. A new name begins with the first event.</param>
@@ -37,12 +37,22 @@ public static class QuorumProjectionExtensions
         var options = new QuorumProjectionOptions();
         configure?.Invoke(options);
         if (options.FindProblem() is { } problem) throw new ArgumentException($"The projection '{name}': {problem}.", nameof(configure));
-        if (!s_names.GetOrCreateValue(builder).Add(name))
+        var all = s_projections.GetOrCreateValue(builder);
+
+        // Two projections with one name would each get a part of the events.
+        if (all.Exists(other => other.Name == name))
             throw new ArgumentException($"The projection '{name}' is added twice.", nameof(name));
         var projection = new HostedProjection(name, query, handle, options);
+        all.Add(projection);
         return builder
             .AddHocon(HostedProjection.PhaseSettings, HoconAddMode.Append)
-            .WithHealthCheck($"quorum-projection-{name}", projection, HealthStatus.Unhealthy, ["akka", "quorum", "projection"])
-            .AddStartup((system, _) => projection.StartAsync(system));
+            .WithHealthCheck($"quorum-projection-{name}", projection, HealthStatus.Degraded, ["akka", "quorum", "projection"])
+            .AddStartup((system, _) =>
+            {
+                projection.Start(system);
+
+                // Akka.Hosting runs startup tasks one after another, so only the last projection waits, for all of them.
+                return projection == all[^1] ? Task.WhenAll(all.Select(next => next.WaitForRegistrationAsync(system))) : Task.CompletedTask;
+            });
     }
 }

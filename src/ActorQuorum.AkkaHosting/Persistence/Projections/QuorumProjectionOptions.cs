@@ -20,12 +20,12 @@ public sealed class QuorumProjectionOptions
     /// <summary>The store for the offsets and for the handler's transaction. Null uses the one from <c>WithQuorum</c>.</summary>
     public QuorumStore? Store { get; set; }
 
-    /// <summary>The lag of this replica's workers above which the health check is unhealthy. The default is one minute.</summary>
+    /// <summary>The lag of this replica's workers above which the health check is degraded. The default is one minute.</summary>
     public TimeSpan MaxLag { get; set; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// How many bytes of deleted events each cluster retains until the projection has handled them, up to 1 GiB. The default is 64 MiB.
-    /// When the limit is exceeded, the projection misses deleted events, and its health check is unhealthy.
+    /// When the limit is exceeded, the projection misses deleted events, and its health check is degraded.
     /// </summary>
     public long MaxKeptBytes { get; set; } = ProjectionPlan.DefaultMaxKeptBytes;
 
@@ -35,7 +35,7 @@ public sealed class QuorumProjectionOptions
     /// <summary>
     /// Whether the projection continues after a restore. Set this only if the whole read model is written through
     /// <see cref="ProjectionBatch.Transaction"/> to the journal's only cluster, because any other read model keeps the effects of lost
-    /// events. By default, the projection stops, and its health check is unhealthy until an operator resumes it.
+    /// events. By default, the projection stops, and its health check is degraded until an operator resumes it.
     /// </summary>
     public bool ContinuesAfterRestore { get; set; }
 

@@ -55,7 +55,8 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
         if (!canWait)
             context.Node.View.Problems.Set(new(
                 ProblemKind.JournalFull, $"The leader {context.Node.Name} rejects events and snapshots, because {reason}.",
-                "Delete events or snapshots, raise the quota that is full, or enlarge the disk."));
+                "Delete events or snapshots, raise the quota that is full, or enlarge the disk. "
+                + "If deletes free nothing, `aq journal projections` shows which projection retains the events."));
         return new(QuorumError.NoSpace, reason, canWait);
     }
 

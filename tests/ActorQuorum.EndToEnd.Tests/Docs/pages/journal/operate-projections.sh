@@ -3,6 +3,7 @@
 source "$(repository)/tests/ActorQuorum.EndToEnd.Tests/Docs/journal-setup.sh"
 total_is() { aq get deposits/total | grep -w "$1"; }
 status_has() { aq journal projections -o simple | grep -- "$1"; }
+doctor_says() { { aq doctor || true; } | grep -- "$1"; }
 is_healthy() { curl 127.0.0.1:5000/projections | grep -x Healthy; }
 
 one_node
@@ -11,6 +12,7 @@ HOME=$PWD start csharp-1 app 'Application started'
 eventually total_is 250
 eventually is_healthy
 run /projections
+doctor_says 'ok  *projections' || fail 'the doctor objects to a healthy projection'
 run 'journal projections'
 
 # An event of another class makes the handler throw.
@@ -23,7 +25,8 @@ run --skip
 eventually is_healthy
 
 run --stop
-curl 127.0.0.1:5000/ready || fail 'a stopped projection fails the readiness probe'
+curl 127.0.0.1:5000/ready | grep -x Degraded || fail 'a stopped projection fails the readiness probe'
+doctor_says 'An operator has stopped it' || fail 'the doctor misses a stopped projection'
 confirm --rebuild
 run --rebuild
 eventually total_is 250

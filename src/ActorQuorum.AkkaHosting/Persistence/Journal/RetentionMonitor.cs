@@ -1,0 +1,57 @@
+using System.Collections.Concurrent;
+using ActorQuorum.Commands;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using Akka.Event;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Journal;
+
+/// <summary>
+/// Warns when deleted events are retained for a projection that no replica runs, and again whenever their size has doubled. The journal
+/// plugin checks after its deletes, because an application that has dropped its last projection runs no other code that could.
+/// </summary>
+internal sealed class RetentionMonitor(ILoggingAdapter log)
+{
+    /// <summary>All deletes within this time share one check.</summary>
+    private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(2);
+
+    private readonly ConcurrentDictionary<(string Cluster, string Projection), long> _reportedBytes = [];
+    private readonly ConcurrentDictionary<string, bool> _pendingClusters = [];
+
+    public void OnDeleted(JournalRouter router, string persistenceId)
+    {
+        foreach (var part in router.Current!.GetChain(KeyName.Of(persistenceId)))
+            if (_pendingClusters.TryAdd(part.Name, true))
+                Scheduler.Detach(next => CheckAsync(router, next), part);
+    }
+
+    private async Task CheckAsync(JournalRouter router, JournalPart part)
+    {
+        await Task.Delay(s_delay, Scheduler.Time).ConfigureAwait(false);
+        _pendingClusters.TryRemove(part.Name, out _);
+        try
+        {
+            foreach (var stored in await Registration.ListAsync(part, default).ConfigureAwait(false))
+            {
+                var key = (part.Name, stored.Name);
+                if (!await ProjectionProgress.IsAbandonedAsync(router, stored, default).ConfigureAwait(false))
+                {
+                    _reportedBytes.TryRemove(key, out _);
+                }
+                else if (stored.Account.KeptBytes >= 2 * _reportedBytes.GetValueOrDefault(key))
+                {
+                    _reportedBytes[key] = stored.Account.KeptBytes;
+                    var remedy = new Remedies(stored.Name, router.Keys.Prefix).Abandoned;
+                    log.Warning("The projection {0} holds {1} bytes. {2}", stored.Name, stored.Account.KeptBytes, remedy);
+                }
+            }
+        }
+        catch (Exception e) when (e is QuorumException or StaleRouteException or ObjectDisposedException or OperationCanceledException)
+        {
+            // The next delete checks again.
+        }
+    }
+}

@@ -1,0 +1,33 @@
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.Slicing;
+
+namespace ActorQuorum.Cli.Doctor;
+
+/// <summary>Finds the projections of a journal that fail, wait for an operator, or retain events although no replica runs them.</summary>
+internal static class ProjectionCheck
+{
+    /// <summary>Returns null if the journal has no projections.</summary>
+    public static async Task<Check?> RunAsync(JournalRouter router)
+    {
+        var view = await router.GetViewAsync(default);
+        var registrations = await Task.WhenAll(view.Parts.Select(part => Registration.ListAsync(part, default)));
+        var check = new Check("projections");
+        foreach (var clusters in registrations.SelectMany(own => own).GroupBy(stored => stored.Name))
+        {
+            var subject = $"The projection '{clusters.Key}' of journal '{router.Keys.Prefix}'";
+            var remedies = new Remedies(clusters.Key, router.Keys.Prefix);
+            var isRunning = (await ProjectionProgress.ReadAsync(router, clusters.First(), default)).IsRunning;
+            check.Facts.Add(isRunning ? clusters.Key : $"{clusters.Key} (not running)");
+            if (!isRunning && clusters.Sum(stored => stored.Account.KeptBytes) is > 0 and var keptBytes)
+                check.Fail($"{subject} holds {Show.Size(keptBytes)}.", remedies.Abandoned);
+            if (remedies.FindDefects([.. clusters]) is { } defects) check.Fail($"{subject} may have a wrong read model.", defects);
+            var problem = clusters.Select(stored => remedies.FindHalt(stored) ?? stored.Problem)
+                .FirstOrDefault(text => text is not ("" or ProjectionStatus.Starting or ProjectionStatus.CatchingUp));
+            if (problem is not null) check.Fail($"{subject} does not keep up.", problem);
+        }
+
+        return check.Facts.Count > 0 ? check : null;
+    }
+}

@@ -1,0 +1,91 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Projections;
+
+/// <summary>
+/// Keeps an erasure from silently overtaking a projection. It first waits for the running projections while the persistence ID is still
+/// usable, so that a cancelled wait does no harm. Once the ID accepts no more events, and before any are deleted, it records a defect for
+/// each projection that is still behind.
+/// </summary>
+internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
+{
+    /// <summary>Long enough for the workers of a crashed replica to move.</summary>
+    private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(15);
+
+    private static readonly TimeSpan s_pollPause = TimeSpan.FromMilliseconds(100);
+
+    private readonly KeyName _id = KeyName.Of(persistenceId);
+    private readonly long _startedAt = Scheduler.Time.GetTimestamp();
+
+    /// <summary>A handler that erases must not wait for its own projection.</summary>
+    private readonly RunningBatch? _caller = BatchRunner.Current?.KeyPrefix == router.Keys.Prefix ? BatchRunner.Current : null;
+
+    public SortedSet<string> Overtaken { get; } = new(StringComparer.Ordinal);
+
+    public async Task WaitAsync(JournalPart part, CancellationToken stop)
+    {
+        var projections = await FindLastOffsetsAsync(part, stop).AnyContext();
+        foreach (var (listed, last) in projections.Where(next => next.Last > 0 && next.Stored.Name != _caller?.Projection))
+        {
+            while (Scheduler.Time.GetElapsedTime(_startedAt) < s_maxWait)
+            {
+                var stored = await Registration.ReadAsync(part, listed.Name, stop).AnyContext();
+                var progress = await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext();
+                if (stored.Halt != Halt.None || !progress.IsRunning || !progress.Slot.Needs(_id, last)) break;
+                await Task.Delay(s_pollPause, Scheduler.Time, stop).AnyContext();
+            }
+        }
+
+        await Task.WhenAll(projections.Select(next => ErasedIdFilter.AddAsync(next.Stored, _id, stop))).AnyContext();
+    }
+
+    public async Task RecordOvertakenAsync(JournalPart part, CancellationToken stop)
+    {
+        foreach (var (stored, last) in await FindLastOffsetsAsync(part, stop).AnyContext())
+        {
+            if (last == 0 || (stored.Name == _caller?.Projection && _caller.Events.Exists(found => found.Offset == last))) continue;
+            if (!(await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext()).Slot.Needs(_id, last)) continue;
+            Overtaken.Add(stored.Name);
+            await Registration.ChangeAsync(part, stored.Name, now => now with { Defects = now.Defects | Defects.MissedErasedEvents }, stop)
+                .AnyContext();
+        }
+    }
+
+    private static bool Matches(StoredEvent next, Registration stored) => stored.Slot.Tag is not { } tag || next.Tags.Contains(tag);
+
+    /// <summary>Returns each projection with the offset of the ID's last event that its query selects, or with zero.</summary>
+    private async Task<List<(Registration Stored, long Last)>> FindLastOffsetsAsync(JournalPart part, CancellationToken stop)
+    {
+        var projections = await Registration.ListAsync(part, stop).AnyContext();
+        if (projections.Count == 0) return [];
+        var sequenceNrs = new long[projections.Count];
+        await foreach (var page in new EventReader(new(part.Other), part.Keys).ReadAsync(_id, 1, long.MaxValue, stop).AnyContext())
+            foreach (var (i, stored) in projections.Index())
+                sequenceNrs[i] = page.FindLast(next => next.Damage is null && Matches(next, stored))?.SequenceNr ?? sequenceNrs[i];
+        var offsets = await Task.WhenAll(projections.Select((stored, i) => FindOffsetAsync(stored, sequenceNrs[i], stop))).AnyContext();
+        return [.. projections.Zip(offsets)];
+    }
+
+    /// <summary>Looks among the retained copies if the actor has deleted the event.</summary>
+    private async Task<long> FindOffsetAsync(Registration stored, long sequenceNr, CancellationToken stop)
+    {
+        var reader = new StoreReader(stored.Part.Other);
+        try
+        {
+            if (sequenceNr > 0 && await new EventReader(reader, router.Keys).FindOffsetAsync(_id, sequenceNr).AnyContext() is { } offset)
+                return offset;
+            var kept = new KeptEvents(stored.Part, stored.Name);
+            var last = await kept.FindLastAsync(_id, stop).AnyContext();
+            var copies = await kept.ReadAsync(reader, SliceRange.All, last - 1, last, stop).AnyContext();
+            return copies.FindLast(found => Matches(found.Event, stored)).Offset;
+        }
+        catch (InvalidDataException)
+        {
+            // A corrupt index entry must not prevent an erasure.
+            return 0;
+        }
+    }
+}

@@ -1,0 +1,130 @@
+using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Hosting;
+using Akka.Actor;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace ActorQuorum.AkkaHosting.Tests.Searches;
+
+/// <summary>The limits of a projection's guards, and the ordinary situations that must not trip them.</summary>
+public sealed class ProjectionGuardTests : ProjectionRig
+{
+    [Fact]
+    public void Twelve_projections_delay_a_start_during_an_outage_no_more_than_one() => Run(() =>
+    {
+        Cluster.Crash(Cluster.Nodes[0]);
+        var host = Cluster.StartHost("many", builder => builder.Services.AddAkka("a", (akka, services) =>
+        {
+            akka.WithQuorum(services.GetRequiredService<QuorumStore>()).WithQuorumPersistence();
+            for (var i = 0; i < 12; i++) akka.WithQuorumProjection($"p{i}", ProjectionQuery.AllEvents, _ => Task.CompletedTask);
+        }));
+
+        Cluster.RunUntil(() => host.IsCompleted, "the host has started", withinSeconds: 3.5);
+    });
+
+    [Theory]
+    [InlineData("failing", 15)]
+    [InlineData("stopped", 0)]
+    [InlineData("crashed", 0)]
+    public void An_erasure_that_overtakes_a_projection_tells_the_caller_and_the_operator(string state, double seconds) => Run(() =>
+    {
+        Start(_ => throw new IOException("the database is down"));
+        if (state == "stopped") Operate(admin => admin.StopAsync(Name, default));
+        if (state == "crashed") Cluster.Crash(Host);
+        Write(Record("a", 1, count: 1));
+        Cluster.RunFor(TimeSpan.FromSeconds(12));
+        var startedAt = Cluster.Now;
+
+        Erase("a").Remains.ShouldContain($"'{Name}'");
+
+        (Cluster.Now - startedAt).TotalSeconds.ShouldBe(seconds, tolerance: 1);
+        Start(AppendAsync);
+        ShouldBe(HealthStatus.Unhealthy, "erased before");
+        Warnings.ShouldContain(warning => warning.Contains("erased before"));
+    });
+
+    [Fact]
+    public void An_erasure_ignores_a_projection_of_other_events() => Run(() =>
+    {
+        Start(AppendAsync, tag: "red");
+        Write(Record("a", 1, count: 1));
+
+        Erase("a").Remains.ShouldNotContain(Name);
+    });
+
+    [Fact]
+    public void A_handler_that_erases_does_not_wait_for_itself() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(batch => new JournalAdmin(batch.Services.GetRequiredService<ActorSystem>()).EraseAsync("a"));
+
+        Count('e').ShouldBe(0);
+        ShouldBe(HealthStatus.Healthy);
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_import_does_not_stop_a_projection_that_began_at_an_offset(bool isOfVersion011) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        var end = Cluster.Run(program => Admin(program).FindEndAsync(default));
+        if (isOfVersion011) Cluster.Run(program => program.Store.PutAsync("akka-projections/view/offsets/0000", $"{end}"));
+        else Operate(admin => admin.OrderAsync(Name, end, default));
+        Start(AppendAsync);
+        ExportItem[] file = [new ExportedEvent(new(0, "b", new(1, 1, "w", "", [], new(4, "", [1]))))];
+
+        Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
+
+        Cluster.RunUntil(() => Batches.Count > 0, "the projection has the imported event", withinSeconds: 3);
+    });
+
+    [Fact]
+    public void A_handler_that_hangs_is_logged_once() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(_ => new TaskCompletionSource().Task, set: (options, _) => options.MaxLag = TimeSpan.FromSeconds(2));
+
+        Warnings.Count(warning => warning.Contains("MaxLag")).ShouldBe(1);
+    });
+
+    [Fact]
+    public void A_handler_that_reads_through_an_actor_sees_the_writes_of_earlier_events() => Run(() =>
+    {
+        Write(Record("a", 1, count: 3));
+        Start(async batch =>
+        {
+            var reader = batch.Services.GetRequiredService<ActorSystem>().ActorOf(Props.Create<Reader>(batch.Store));
+            foreach (var found in batch.Events)
+                batch.Transaction.Put($"v{found.SequenceNr}", $"{await reader.Ask<string>($"v{found.SequenceNr - 1}")}x");
+        });
+
+        Read("v3").ShouldBe("xxx");
+    });
+
+    [Fact]
+    public void A_request_that_reads_the_read_model_does_not_repeat_a_batch() => Run(() =>
+    {
+        Write(Record("a", 1, count: 3));
+        Start(async batch =>
+        {
+            await AppendAsync(batch);
+            await Task.Delay(TimeSpan.FromSeconds(10), batch.Services.GetRequiredService<TimeProvider>());
+        });
+
+        Host.Run(program => program.Services.GetRequiredService<QuorumStore>().GetAsync("seen"));
+        Cluster.RunFor(TimeSpan.FromSeconds(5));
+
+        Batches.ShouldBe([3]);
+    });
+
+    private ErasedId Erase(string id) => Cluster.Run(program => new IdEraser(Route(program), id).EraseAsync(waitsForFiles: false, default));
+
+    private sealed class Reader : ReceiveActor
+    {
+        public Reader(QuorumStore store) => ReceiveAsync<string>(async key => Sender.Tell($"{(await store.GetAsync(key))?.Value}"));
+    }
+}
