@@ -47,6 +47,19 @@ public sealed class ProjectionGuardTests : ProjectionRig
     });
 
     [Fact]
+    public void A_full_journal_with_a_projection_does_not_prevent_an_erasure() => Run(
+        seed => new(1, seed, node => node with { Log = node.Log with { DiskQuotaBytes = 1_000_000 } }), () =>
+        {
+            Operate(admin => admin.OrderAsync(Name, null, default));
+            Write(Record("a", 1, count: 1, size: 710_000));
+            Should.Throw<QuorumException>(() => Write(Record("b", 1, count: 1))).Error.ShouldBe(QuorumError.NoSpace);
+
+            Erase("a").OvertakenProjections.ShouldBe([Name]);
+
+            (Count('e'), Count('f')).ShouldBe((0, 0));
+        });
+
+    [Fact]
     public void An_erasure_ignores_a_projection_of_other_events() => Run(() =>
     {
         Start(AppendAsync, tag: "red");

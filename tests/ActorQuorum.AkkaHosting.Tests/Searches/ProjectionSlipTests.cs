@@ -182,6 +182,8 @@ public sealed class ProjectionSlipTests : ProjectionRig
 
         ShouldBe(HealthStatus.Healthy);
         Read("seen").ShouldBe("12");
+        Cluster.Run(program => Admin(program).StopForImportAsync([("other", null)], default)).Count
+            .ShouldBe(isInBackup && !continues ? 1 : 0, "only a read model that can contain lost events stops for any import");
     });
 
     [Fact]
