@@ -106,7 +106,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             {
                 knownRollback = RolledBackAt;
                 cursor = null;
-                if (offset != start) await RequireSurvivedAsync(index, offset, revision, cancellationToken).AnyContext();
+                if (offset != start && !await HasEventAsync(offset, cancellationToken).AnyContext()) throw RolledBack(offset);
             }
 
             // Another cluster can have other events at the revisions that the cursor has passed.
@@ -154,6 +154,21 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <exception cref="UnknownOffsetException">This cluster has not issued the offset, or has lost it.</exception>
     public async Task RequireIssuedAsync(long offset, CancellationToken cancellationToken) =>
         Require((await ReadOffsetsAsync(cancellationToken).AnyContext()).Issued, offset);
+
+    /// <summary>Whether the event at an offset is still stored.</summary>
+    public async Task<bool> HasEventAsync(long offset, CancellationToken cancellationToken)
+    {
+        var (_, revision) = await ReadEndAsync(cancellationToken).AnyContext();
+        var cursor = new IndexCursor(_reader, keys.AllIndex, Epoch.GetNumber(offset));
+        while (await cursor.ReadAsync(revision, cancellationToken).AnyContext() is { Count: > 0 } entries)
+        {
+            if (entries[^1].LastOffset < offset) continue;
+            var events = await ReadAsync(entries.First(entry => entry.LastOffset >= offset), cancellationToken).AnyContext();
+            return events.Any(found => found.Offset == offset);
+        }
+
+        return false;
+    }
 
     /// <summary>Returns the offset after which only this many events follow. Their offsets are held in memory.</summary>
     public async Task<long> FindFromEndAsync(string? tag, int count, CancellationToken cancellationToken)
@@ -279,25 +294,10 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         };
     }
 
-    /// <summary>
-    /// Checks that an event which this query has returned is still stored. Offsets follow the leader's clock, so the events since a
-    /// rollback have higher offsets than the lost ones.
-    /// </summary>
-    private async Task RequireSurvivedAsync(ByteString index, long offset, long revision, CancellationToken cancellationToken)
-    {
-        var cursor = new IndexCursor(_reader, index, Epoch.GetNumber(offset));
-        while (await cursor.ReadAsync(revision, cancellationToken).AnyContext() is { Count: > 0 } entries)
-        {
-            if (entries[^1].LastOffset < offset) continue;
-            var events = await ReadAsync(entries.First(entry => entry.LastOffset >= offset), cancellationToken).AnyContext();
-            if (events.Any(found => found.Offset == offset)) return;
-            break;
-        }
-
-        throw new UnknownOffsetException(
-            $"The journal '{keys.Prefix}' was rolled back, and no longer has the event at offset {offset}. "
-            + "Rebuild the read model from the start, or continue from that offset to get the events since the rollback.", offset, offset);
-    }
+    /// <summary>Offsets follow the leader's clock, so the events since a rollback have higher offsets than the lost ones.</summary>
+    private UnknownOffsetException RolledBack(long offset) => new(
+        $"The journal '{keys.Prefix}' was rolled back, and no longer has the event at offset {offset}. "
+        + "Rebuild the read model from the start, or continue from that offset to get the events since the rollback.", offset, offset);
 
     private bool IsWanted(IndexEntry entry) => Slices.Contains(entry.Id) && Wants?.Invoke(entry) != false;
 

@@ -23,16 +23,15 @@ internal sealed class ProjectionProcess
     private readonly ChangeSignal _changed = new();
     private readonly TaskCompletionSource _begun = new(Scheduler.ContinueLater);
     private readonly WorkerCrew _crew;
-
-    /// <summary>A timestamp. Rollbacks that were detected up to then are recorded in the store, or precede this process's work.</summary>
-    private long _rollbacksRecordedAt;
+    private readonly RollbackGuard _rollbacks;
 
     public ProjectionProcess(ProjectionPlan plan, int workers, TimeSpan timeToLive)
     {
         _plan = plan;
         _workers = workers;
         _timeToLive = timeToLive;
-        _crew = new(plan, _changed.Set);
+        _rollbacks = new(plan);
+        _crew = new(plan with { HandleAsync = _rollbacks.HandleAsync }, _changed.Set);
         Status = new(plan, _crew, _id);
     }
 
@@ -41,11 +40,8 @@ internal sealed class ProjectionProcess
     /// <summary>Completes after the first attempt to register the projection.</summary>
     public Task Begun => _begun.Task;
 
-    /// <summary>When a client last detected a rollback of the offsets or of the journal, or null.</summary>
-    private long? RolledBackAt =>
-        _plan.Journal.Current!.Parts.Select(part => part.Unqueued).Append(_plan.Store).Max(store => store.Gateway.Stay?.RolledBackAt);
-
-    private bool HasUnrecordedRollback => _plan.Journal.Current is not null && RolledBackAt > Volatile.Read(ref _rollbacksRecordedAt);
+    /// <summary>Whether the client can connect to no node, so that waiting for <see cref="Begun"/> would be in vain.</summary>
+    public bool IsClusterDown => _plan.Store.Gateway.Outage is { Cause: FailureCause.CannotConnect };
 
     /// <param name="stop">Lets the workers finish their batches, and then hands their slices over.</param>
     /// <param name="abort">Ends the batches too.</param>
@@ -56,7 +52,7 @@ internal sealed class ProjectionProcess
             if (await TryAsync(async () => folder = await ProjectionFolder.OpenAsync(_plan, stop).AnyContext()).AnyContext())
                 break;
         if (folder is null) return;
-        _rollbacksRecordedAt = Scheduler.Time.GetTimestamp();
+        _rollbacks.Start();
         var count = _workers.ToString(CultureInfo.InvariantCulture);
         await new LeasedKey(_plan.Store, folder.ProcessPrefix + _id, count, _timeToLive, Scheduler.Time)
         {
@@ -84,7 +80,7 @@ internal sealed class ProjectionProcess
         await _crew.StopAsync().AnyContext();
 
         // A rollback ends the lease, and the next lease takes seconds, in which this process could be restarted.
-        if (HasUnrecordedRollback) await TryAsync(() => RecordRollbackAsync(folder, stop)).AnyContext();
+        if (_rollbacks.IsPending) await TryAsync(() => _rollbacks.ResolveAsync(folder, stop)).AnyContext();
         await following.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         if (!lost.IsCancellationRequested) await LeaveAsync(folder, lease, problem).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
@@ -99,8 +95,14 @@ internal sealed class ProjectionProcess
     private async Task StepAsync(ProjectionFolder folder, long lease, CancellationToken stop, CancellationToken lost)
     {
         var clusters = (await _plan.Journal.GetViewAsync(stop).AnyContext()).Parts.Length;
-        if (HasUnrecordedRollback) await RecordRollbackAsync(folder, stop).AnyContext();
+        if (_rollbacks.IsPending)
+        {
+            _crew.Keep([]);
+            await _rollbacks.ResolveAsync(folder, stop).AnyContext();
+        }
+
         folder = await folder.ReadAgainAsync(stop).AnyContext();
+        _rollbacks.OnRead(folder);
 
         // The source is missing if somebody has deleted all keys, to begin again, or if a restored backup is older than it.
         var source = folder.Source ?? new(_plan.Journal.Keys.Prefix, Status.Source?.RaftId ?? folder.RaftId, Order: 0);
@@ -124,19 +126,7 @@ internal sealed class ProjectionProcess
         var claim = new ProcessClaim(_id, [.. _crew.Slices, .. free], problem) { QueryId = _plan.QueryId };
         if (free.Count == 0 && folder.Has(claim, lease)) return;
         if (await folder.TryClaimAsync(claim, lease, stop).AnyContext())
-            free.ForEach(own => _crew.Start(folder.OffsetPrefix, own, read => HasUnrecordedRollback || Status.MustRestart(read), lost));
-    }
-
-    /// <summary>Stops the projection on all replicas, because the read model may contain events that the rollback has lost.</summary>
-    private async Task RecordRollbackAsync(ProjectionFolder folder, CancellationToken stop)
-    {
-        var detectedAt = RolledBackAt.GetValueOrDefault();
-        _crew.Keep([]);
-        folder = await folder.ReadAgainAsync(stop).AnyContext();
-        var source = folder.Source ?? new(_plan.Journal.Keys.Prefix, folder.RaftId, Order: 0);
-        var isStopped = source.RaftId != folder.RaftId
-            || await folder.TrySetAsync(source.MoveTo(OffsetSource.RolledBack), position: null, stop).AnyContext();
-        if (isStopped) Volatile.Write(ref _rollbacksRecordedAt, detectedAt);
+            free.ForEach(own => _crew.Start(folder.OffsetPrefix, own, read => _rollbacks.IsPending || Status.MustRestart(read), lost));
     }
 
     private async Task BeginAsync()

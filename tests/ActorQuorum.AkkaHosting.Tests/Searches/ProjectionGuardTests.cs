@@ -12,17 +12,20 @@ namespace ActorQuorum.AkkaHosting.Tests.Searches;
 /// <summary>The limits of a projection's guards, and the ordinary situations that must not trip them.</summary>
 public sealed class ProjectionGuardTests : ProjectionRig
 {
-    [Fact]
-    public void Twelve_projections_delay_a_start_during_an_outage_no_more_than_one() => Run(() =>
+    [Theory]
+    [InlineData(true, 1)]
+    [InlineData(false, 3.5)]
+    public void Twelve_projections_delay_a_start_during_an_outage_no_more_than_one(bool isDown, double seconds) => Run(() =>
     {
-        Cluster.Crash(Cluster.Nodes[0]);
+        if (isDown) Cluster.Crash(Cluster.Nodes[0]);
+        else Cluster.Pause(Cluster.Nodes[0], TimeSpan.FromMinutes(1));
         var host = Cluster.StartHost("many", builder => builder.Services.AddAkka("a", (akka, services) =>
         {
             akka.WithQuorum(services.GetRequiredService<QuorumStore>()).WithQuorumPersistence();
             for (var i = 0; i < 12; i++) akka.WithQuorumProjection($"p{i}", ProjectionQuery.AllEvents, _ => Task.CompletedTask);
         }));
 
-        Cluster.RunUntil(() => host.IsCompleted, "the host has started", withinSeconds: 3.5);
+        Cluster.RunUntil(() => host.IsCompleted, "the host has started", seconds);
     });
 
     [Theory]

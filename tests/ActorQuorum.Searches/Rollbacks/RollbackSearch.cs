@@ -138,6 +138,9 @@ internal sealed class RollbackSearch(SimulatedCluster cluster, RollbackSearch.Sc
         cluster.RunUntil(
             () => Readers.All(reader => reader.Values.Contains(_lastValue)) && _observers.ReadModel.Contains(_lastValue),
             $"all applications have value {_lastValue}", withinSeconds: 20);
+
+        // The projection stores its offset after its handler has returned.
+        cluster.RunFor(TimeSpan.FromMilliseconds(300));
         cluster.RunUntilConverged();
     }
 
@@ -187,7 +190,7 @@ internal sealed class RollbackSearch(SimulatedCluster cluster, RollbackSearch.Sc
 
     private void CheckProjection()
     {
-        var mustStop = LosesHistory && !_continuesAfterRestore;
+        var mustStop = LosesHistory && _losesEvents && !_continuesAfterRestore;
         Check(_observers.HasProjectionStopped == mustStop, "OnlyRollbacksStopProjections", $"expected it to {(mustStop ? "stop" : "run")}");
         if (mustStop)
         {

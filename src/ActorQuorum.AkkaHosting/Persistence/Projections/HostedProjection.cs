@@ -29,6 +29,8 @@ internal sealed class HostedProjection(
     /// <summary>The start waits this long for the registration, so that the first deletes of a new program keep their events.</summary>
     private static readonly TimeSpan s_startPatience = TimeSpan.FromSeconds(3);
 
+    private static readonly TimeSpan s_outageCheckPeriod = TimeSpan.FromMilliseconds(100);
+
     private volatile ProjectionProcess? _process;
 
     /// <summary>A phase of its own gives the last batches their time, and leaves the timeouts of the other phases alone.</summary>
@@ -69,8 +71,12 @@ internal sealed class HostedProjection(
     public async Task WaitForRegistrationAsync(ActorSystem system)
     {
         var process = _process!;
-        await process.Begun.WaitAsync(s_startPatience, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (process.Begun.IsCompleted) return;
+        for (var waited = TimeSpan.Zero; waited < s_startPatience && !process.IsClusterDown; waited += s_outageCheckPeriod)
+        {
+            await process.Begun.WaitAsync(s_outageCheckPeriod, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (process.Begun.IsCompleted) return;
+        }
+
         Logging.GetLogger(system, MeterName).Warning(
             "The projection {0} is slow to start. If it is new, it misses the events that are deleted until it has registered.", name);
     }

@@ -1,0 +1,86 @@
+using System.Collections.Concurrent;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Journals.Projections;
+
+/// <summary>
+/// Stops a projection on all replicas when a rollback has lost events or offsets that its read model already reflects. Nothing in a cluster
+/// records what it has lost, so each running process remembers how far the projection had come, and compares that after its client has
+/// detected a rollback.
+/// </summary>
+internal sealed class RollbackGuard(ProjectionPlan plan)
+{
+    /// <summary>By cluster, the highest offset that this process has passed to the handler or has found stored.</summary>
+    private readonly ConcurrentDictionary<int, long> _reached = [];
+
+    /// <summary>A timestamp. Rollbacks that were detected up to then are resolved, or precede this process's work.</summary>
+    private long _resolvedAt;
+
+    /// <summary>Whether workers must wait for <see cref="ResolveAsync"/>.</summary>
+    public bool IsPending => DetectedAt > Volatile.Read(ref _resolvedAt);
+
+    private long? DetectedAt =>
+        plan.Journal.Current?.Parts.Select(part => part.Unqueued).Append(plan.Store).Max(store => store.Gateway.Stay?.RolledBackAt);
+
+    public void Start() => _resolvedAt = Scheduler.Time.GetTimestamp();
+
+    /// <summary>Records the events, and passes them to the projection's handler.</summary>
+    public Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> events, StoreTransaction writes, CancellationToken stop)
+    {
+        foreach (var found in events) Record(found.Cluster, found.Offset);
+        return plan.HandleAsync(slices, events, writes, stop);
+    }
+
+    /// <summary>Records the progress of other replicas, which may not survive to notice a rollback themselves.</summary>
+    public void OnRead(ProjectionFolder folder)
+    {
+        if (IsPending) return;
+        foreach (var (cluster, offset) in ReadOffsets(folder)) Record(cluster, offset);
+    }
+
+    public async Task ResolveAsync(ProjectionFolder folder, CancellationToken stop)
+    {
+        var detectedAt = DetectedAt.GetValueOrDefault();
+        folder = await folder.ReadAgainAsync(stop).AnyContext();
+        var source = folder.Source ?? new(plan.Journal.Keys.Prefix, folder.RaftId, Order: 0);
+        if (source.RaftId == folder.RaftId && !await HasProgressSurvivedAsync(folder, stop).AnyContext())
+        {
+            if (!await folder.TrySetAsync(source.MoveTo(OffsetSource.RolledBack), position: null, stop).AnyContext()) return;
+        }
+
+        _reached.Clear();
+        Volatile.Write(ref _resolvedAt, detectedAt);
+    }
+
+    private static List<(int Cluster, long Offset)> ReadOffsets(ProjectionFolder folder)
+    {
+        try
+        {
+            return [.. folder.ReadPositions().SelectMany(position => position.Offsets.Index())];
+        }
+        catch (InvalidDataException)
+        {
+            // The workers report corrupt offsets, and an operator's order must still be able to replace them.
+            return [];
+        }
+    }
+
+    private void Record(int cluster, long offset) => _reached.AddOrUpdate(
+        cluster, static (_, next) => next, static (_, known, next) => Math.Max(known, next), offset);
+
+    private async Task<bool> HasProgressSurvivedAsync(ProjectionFolder folder, CancellationToken stop)
+    {
+        var stored = ReadOffsets(folder);
+        foreach (var (cluster, part) in plan.Journal.Current!.Parts.Index())
+        {
+            var reached = _reached.GetValueOrDefault(cluster);
+            if (reached == 0) continue;
+            if (!stored.Exists(next => next.Cluster == cluster && next.Offset >= reached)) return false;
+            var queries = new JournalQueries(part.Unqueued, part.Keys, isLive: false);
+            if (!await queries.HasEventAsync(reached, stop).AnyContext()) return false;
+        }
+
+        return true;
+    }
+}
