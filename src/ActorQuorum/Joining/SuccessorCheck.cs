@@ -10,8 +10,8 @@ using ActorQuorum.Platform.LocalFiles;
 namespace ActorQuorum.Joining;
 
 /// <summary>
-/// Keeps the old members of a recovered or restored cluster from forming a second quorum. It asks only the peers in the member's own log,
-/// because a join address may belong to anyone by now.
+/// Keeps the old members of a recovered or restored cluster from forming a second quorum. The member's own log decides: a join
+/// address may belong to anyone by now, so a cluster there counts only if it contains one of the stored peers.
 /// </summary>
 internal static class SuccessorCheck
 {
@@ -36,8 +36,9 @@ internal static class SuccessorCheck
         var marker = new StopMarker(files, options.DataDirectory, identity.Incarnation);
         marker.ThrowIfFound();
         var peers = state.LatestMembership().Members.Where(member => member.Id != identity.Member).ToArray();
-        var addresses = peers.Select(peer => peer.Contact.ClientAddress);
-        var clusters = await ServingCluster.FindAsync(options, addresses, tls, cancellationToken).ConfigureAwait(false);
+        var addresses = peers.Select(peer => peer.Contact.ClientAddress).ToList();
+        var clusters = await ServingCluster.FindAsync(options, addresses.Union(options.JoinAddresses), tls, cancellationToken)
+            .ConfigureAwait(false);
         if (clusters.Any(cluster => cluster.Id == identity.ClusterId)) return;
         if (clusters.FirstOrDefault(IsSuccessor) is not { } successor) return;
         throw new DataDirectoryException(marker.Write(
@@ -46,9 +47,10 @@ internal static class SuccessorCheck
             + "and both clusters could accept writes. To join the new cluster, move the data directory away, run `aq member add` there, "
             + $"and start this node. To keep the old cluster instead, stop the new one and delete {marker.Path}."));
 
-        // Names are compared instead of member IDs, because a restore with another cluster.id changes the IDs.
+        // Another cluster.id changes the member IDs. At a stored address that is still a restore, and elsewhere it is a drill.
         bool IsSuccessor(ServingCluster cluster) =>
             cluster.IsRebuilt && !cluster.IsSplitOff && cluster.Term > state.LastTerm
-            && cluster.Answer.Members.Any(member => peers.Any(peer => peer.Contact.Name == member.Name));
+            && cluster.Answer.Members.Any(member => peers.Any(
+                peer => addresses.Contains(cluster.Address) ? peer.Contact.Name == member.Name : peer.Id.Value == member.ID));
     }
 }

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Remoting.Messages;
@@ -19,8 +20,11 @@ internal interface IPeers
     /// <summary>This node's <see cref="MessageHeader.Process"/>.</summary>
     ulong Process => 0;
 
-    /// <summary>Returns the XOR of the last two process ids that this node has seen in a member's messages.</summary>
-    ulong GetRestartId(MemberId member) => 0;
+    /// <summary>
+    /// Returns the XOR of the last two process ids that this node has seen in a member's messages. Returns zero if enough members may have
+    /// been running in between to form a quorum without this node.
+    /// </summary>
+    ulong GetRestartId(MemberId member, Membership members) => 0;
 
     /// <summary>Sends a Raft message to the ElectionActor of its receiver.</summary>
     /// <returns>False if the message definitely was not sent.</returns>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
@@ -15,6 +16,9 @@ namespace ActorQuorum.Remoting;
 internal sealed partial class RemotePeers : IPeers
 {
     private static readonly TimeSpan s_closeDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>After a pause of this process, old messages and lost connections are reported together, in any order.</summary>
+    private static readonly TimeSpan s_reorderingMargin = TimeSpan.FromMilliseconds(250);
 
     private readonly ConcurrentDictionary<MemberId, RemotePeer> _peers = new();
     private readonly ExtendedActorSystem _system;
@@ -123,9 +127,18 @@ internal sealed partial class RemotePeers : IPeers
 
     public ulong Process => _options.Process;
 
-    public ulong GetRestartId(MemberId member)
+    public ulong GetRestartId(MemberId member, Membership members)
     {
-        lock (_gate) return _peers.TryGetValue(member, out var peer) ? peer.HeardProcesses.Previous ^ peer.HeardProcesses.Latest : 0;
+        lock (_gate)
+        {
+            if (!_peers.TryGetValue(member, out var peer)) return 0;
+            var mayHaveHadQuorum = members.IsQuorum(id => id == member || (id != _options.Self && !IsDownSince(id, peer.PreviousHeardAt)));
+            return mayHaveHadQuorum ? 0 : peer.HeardProcesses.Previous ^ peer.HeardProcesses.Latest;
+        }
+
+        bool IsDownSince(MemberId id, long timestamp) =>
+            _peers.GetValueOrDefault(id) is { IsConnected: false } other
+            && _options.Time.GetElapsedTime(other.LostAt, timestamp) > s_reorderingMargin;
     }
 
     public int? GetSupportedLevel(MemberId member) =>

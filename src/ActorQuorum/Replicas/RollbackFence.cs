@@ -18,6 +18,9 @@ internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollba
     /// <summary>The terms to skip if the clock is implausible, or is behind the current term by more than this many.</summary>
     private const long TermsWithoutClock = 10_000;
 
+    /// <summary>The skip of a revision that is ahead of the clock. The clock makes up for it in 17 minutes.</summary>
+    private const long RevisionsAheadOfClock = 1_000_000_000;
+
     private const long MaxSeconds = 900_000_000;
 
     private static readonly DateTimeOffset s_epoch = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -39,6 +42,7 @@ internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollba
     {
         logger.LogInformation(
             "The cluster skips revisions so that fencing tokens keep rising, because its data directories were copied or restored");
-        return SkipCommand.Encode(new FreshNumbers(time.GetUtcNow()).Revision);
+        var skip = new FreshNumbers(time.GetUtcNow()).Revision;
+        return SkipCommand.Encode(skip.Target > 0 ? skip with { Fallback = RevisionsAheadOfClock } : skip);
     }
 }

@@ -81,6 +81,20 @@ public sealed class OperatorSlipTests : IAsyncLifetime
         (await N2.ReadAsync("key")).ShouldBe("old");
     }
 
+    [Fact]
+    public async Task Old_members_stay_stopped_beside_a_peer_that_was_recovered_at_a_new_address()
+    {
+        foreach (var node in Cluster.Nodes) await node.KillAsync();
+        (await RecoverAsync(N1)).ExitCode.ShouldBe(0);
+        var address = FreePorts.Client(FreePorts.BasePort(), 1);
+        await N1.Start("--set", $"cluster.members.n1.client=\"{address}\"").WaitForOutputAsync("serving clients");
+        await CliProcess.SucceedAsync("put", "key", "new", "--endpoints", address, "--timeout", "60s");
+
+        var start = await CliProcess.RunAsync(N2.Start("--set", $"cluster.join={address}"));
+
+        start.Errors.ShouldContain("n2 cannot join: its data directory");
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

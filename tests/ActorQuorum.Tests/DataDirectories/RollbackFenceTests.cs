@@ -1,4 +1,5 @@
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 
@@ -18,5 +19,18 @@ public sealed class RollbackFenceTests
         var fence = new RollbackFence(new FakeTimeProvider(new(year, 1, 1, 0, 0, 0, TimeSpan.Zero)), NullLogger.Instance);
 
         fence.GetNextTerm(current).ShouldBe(expected);
+    }
+
+    [Fact]
+    public void A_revision_that_is_ahead_of_the_clock_stays_within_minutes_of_it()
+    {
+        var fence = new RollbackFence(new FakeTimeProvider(new(2021, 1, 1, 0, 0, 0, TimeSpan.Zero)), NullLogger.Instance);
+        var store = new KeyValueStore();
+        store.RaiseLevel(1, 2);
+
+        store.Apply(2, fence.CreateSkipCommand());
+        store.Apply(3, fence.CreateSkipCommand());
+
+        store.Revision.ShouldBe(1_609_460_200_000_000);
     }
 }

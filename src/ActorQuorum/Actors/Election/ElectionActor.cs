@@ -190,7 +190,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         }
         else if (message is RequestVote request)
         {
-            message = request with { RestartId = node.Peers.GetRestartId(request.To) };
+            message = request with { RestartId = node.Peers.GetRestartId(request.To, core.Membership) };
         }
 
         var wasSent = node.Peers.Send(message);

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
@@ -10,7 +11,7 @@ internal sealed class FramePeers(IPeers peers, FrameNetwork network) : IPeers
 {
     public ulong Process => peers.Process;
 
-    public ulong GetRestartId(MemberId member) => peers.GetRestartId(member);
+    public ulong GetRestartId(MemberId member, Membership members) => peers.GetRestartId(member, members);
 
     public bool IsReceivingSlowly => peers.IsReceivingSlowly;
 
