@@ -9,11 +9,12 @@ namespace ActorQuorum.Cli.Offline;
 
 /// <summary>
 /// Chooses the node for a backup. Those that have all acknowledged writes come first. Any other is used with a warning, because it may be
-/// all that is left of a cluster.
+/// all that is left of a cluster. Among those, the highest revision comes first.
 /// </summary>
 internal sealed class BackupSources(Session session, TimeSpan timeout, CancellationToken cancellationToken)
 {
     private readonly Dictionary<Endpoint, CallFailedException> _failedDownloads = [];
+    private readonly Dictionary<Endpoint, long> _revisions = [];
     private bool _hasPassedOver;
 
     /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
@@ -35,6 +36,11 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
         {
             return await AskEachAsync(download, acceptsOld: true);
         }
+        catch (CallFailedException) when (_revisions.Values.Distinct().Count() > 1)
+        {
+            _revisions.Clear();
+            return await AskEachAsync(download, acceptsOld: true);
+        }
         catch (CallFailedException failure)
         {
             throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {failure.Message.TrimEnd('.')}.");
@@ -45,11 +51,14 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
     {
         // No node is asked twice, because a download can be large.
         if (acceptsOld && _hasPassedOver && _failedDownloads.TryGetValue(endpoint, out var earlier)) throw earlier;
+        if (acceptsOld && _revisions.TryGetValue(endpoint, out var revision) && revision < _revisions.Values.Max())
+            throw TryAnother(endpoint, "another member has newer data");
         await AdmitAsync(endpoint);
         var isCurrent = await IsCurrentAsync(endpoint);
         if (!isCurrent && !acceptsOld)
         {
             _hasPassedOver = true;
+            await NoteRevisionAsync(endpoint);
             throw TryAnother(endpoint, "its data may be stale");
         }
 
@@ -80,6 +89,20 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
         {
             session.Demote(endpoint);
             throw;
+        }
+    }
+
+    private async Task NoteRevisionAsync(Endpoint endpoint)
+    {
+        try
+        {
+            var status = await endpoint.CallAsync(
+                (node, options) => node.Maintenance.StatusAsync(new(), options), TimeSpan.FromSeconds(1), cancellationToken);
+            _revisions[endpoint] = status.Header?.Revision ?? 0;
+        }
+        catch (CallFailedException)
+        {
+            // A slow node may still have the newest data, so it keeps its turn.
         }
     }
 

@@ -64,7 +64,7 @@ internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refus
     public Task FilterAsync(HttpContext context, RequestDelegate next)
     {
         if (context.Features[typeof(KnownConnection)] is not KnownConnection connection) return next(context);
-        if (Cause is { } cause && MustFailOver(context.Request, cause))
+        if (Cause is not null && MustFailOver(context.Request))
         {
             Remember(connection.Client);
             connection.Output.GoAway();
@@ -76,14 +76,14 @@ internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refus
         return Task.CompletedTask;
     }
 
-    private static bool MustFailOver(HttpRequest request, NodeProblem cause)
+    private bool MustFailOver(HttpRequest request)
     {
         var (agent, method) = (request.Headers.UserAgent.ToString(), request.Path.Value ?? "");
         var isOtherGrpc = agent.Contains("grpc-", StringComparison.Ordinal)
             && !agent.Contains("grpc-go/", StringComparison.Ordinal) && !agent.Contains("grpc-dotnet/", StringComparison.Ordinal);
 
-        // A removed member does not know the current users, and a client that cannot log in never makes a data call.
-        var needsUsers = cause.Kind == ProblemKind.Removed && method.StartsWith("/etcdserverpb.Auth/", StringComparison.Ordinal);
+        // A stale member does not know the current users, and a client that cannot log in never makes a data call.
+        var needsUsers = node!.View!.IsStale && method.StartsWith("/etcdserverpb.Auth/", StringComparison.Ordinal);
         return isOtherGrpc && (needsUsers || CallAccess.IsDataCall(method));
     }
 

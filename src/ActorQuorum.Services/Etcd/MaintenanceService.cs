@@ -97,9 +97,11 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
 
         var users = access.State;
 
-        // A member that was cut off after its start still gives what it has, because that may be all that is left.
-        if (source.View is { IsCatchingUp: true }) await WaitForStartAsync(context.CancellationToken);
-        else await ReadProbe.IsUpToDateAsync(node, s_catchUpTimeout, time, context.CancellationToken);
+        // A member that has applied its log still gives what it has, because that may be all that is left.
+        if (source.View is { IsCatchingUp: true } view && (!view.HasNothingToApply || access.MayHaveMissedAuth))
+            await WaitForStartAsync(context.CancellationToken);
+        else
+            await ReadProbe.IsUpToDateAsync(node, s_catchUpTimeout, time, context.CancellationToken);
         using var export = await source.ExportAsync(context.CancellationToken);
 
         // The snapshot can be newer than the users who admitted the call. But a long export may outlast its token.

@@ -86,8 +86,7 @@ internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDis
 
     /// <summary>Logins and calls about members need a node that keeps up. Maintenance calls are meant for this one.</summary>
     private bool NeedsOtherMember(ClientCall call) =>
-        !call.Method.StartsWith("/etcdserverpb.Maintenance/", StringComparison.Ordinal) && _served!.View!.Problems.All.Any(
-            problem => problem.Kind == ProblemKind.Removed || problem.Kind.MakesStale());
+        !call.Method.StartsWith("/etcdserverpb.Maintenance/", StringComparison.Ordinal) && _served!.View!.IsStale;
 
     private void StartTimer()
     {

@@ -285,6 +285,7 @@ public sealed partial class SimulatedNode
         {
             ClusterId = storage.ClusterId, Self = Id, Incarnation = storage.Incarnation, Process = _simulation.Random.Next() | 1,
             Contact = new(Name, Name, 1, 0), SupportedLevel = store.Commands.SupportedLevel, ClusterLevel = () => store.Level,
+            GetNotice = () => setup.View.Notice,
         };
         _network.Connect(new(Number, identity, Actors.Context, peers.IsPeer, process, _invariants));
     }

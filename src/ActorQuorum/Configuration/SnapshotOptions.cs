@@ -32,6 +32,9 @@ public sealed record SnapshotOptions
     /// <summary>The number of snapshot bytes in one message (<c>snapshot.chunk-size</c>).</summary>
     public int ChunkSizeBytes { get; init; } = 64 << 10;
 
+    /// <summary>Lets a test keep changes to the users only in the log, as a crash right after them does.</summary>
+    internal bool IgnoresUsers { get; init; }
+
     /// <summary>
     /// Caps the size limits relative to the store's quota, so that the log of a node without a disk cannot exhaust its memory.
     /// </summary>

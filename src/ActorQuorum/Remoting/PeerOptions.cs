@@ -1,6 +1,7 @@
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
 
 namespace ActorQuorum.Remoting;
 
@@ -34,6 +35,8 @@ internal sealed record PeerOptions
 
     /// <summary>Returns the leader that this node follows, which can be a member that it does not know yet.</summary>
     public Func<MemberId> GetLeader { get; init; } = static () => MemberId.None;
+
+    public Func<MemberNotice?> GetNotice { get; init; } = static () => null;
 
     /// <summary>The highest feature level that this node supports.</summary>
     public int SupportedLevel { get; init; } = FeatureLevel.Current;

@@ -45,6 +45,7 @@ internal sealed partial class RemotePeers : IPeers
         var dialHosts = options.DialAddresses.Values.Select(address => HostAndPort.TryParse(address)?.Host).OfType<string>();
         var members = _peers.Select(each => each.Value).Where(peer => !peer.IsUnknown);
         admission.MemberHosts = members.Select(peer => peer.Address.Host).Concat(dialHosts);
+        admission.GetNotice = options.GetNotice;
         admission.GetLeaderHost = () => _peers.GetValueOrDefault(options.GetLeader())?.Address.Host;
 
         // A node without peers must hear another cluster that counts it as a member, and has no member that a caller could pose as.
@@ -118,7 +119,7 @@ internal sealed partial class RemotePeers : IPeers
     }
 
     public PeerConnection GetConnectionStatus(MemberId member) => _peers.TryGetValue(member, out var peer)
-        ? new(member, peer.IsConnected) { IsRejected = !peer.IsConnected && SendQueues.Get(_system).IsRejectedBy(peer.Address) }
+        ? new(member, peer.IsConnected) { Notice = SendQueues.Get(_system).FindNotice(peer.Address) }
         : new(member, IsConnected: false);
 
     public string? GetDialledAddress(MemberId member) => _peers.TryGetValue(member, out var peer) ? Format(peer.Address) : null;

@@ -37,6 +37,7 @@ internal sealed class Replica(
         {
             StoredMembers = storage.Durable.LatestMembership(),
             Values = store.Values,
+            IsReportedRemoved = FindRemovalMarker(options, storage) is { Exists: true },
         };
 
     public RevisionCheck Revisions { get; } = new(
@@ -142,6 +143,13 @@ internal sealed class Replica(
     /// <summary>Returns the highest feature level that a member supports, or null if the member is not connected.</summary>
     public int? GetSupportedLevel(MemberId member) => member == Self ? store.Commands.SupportedLevel : peers.GetSupportedLevel(member);
 
+    public void SetReportedRemoved(bool isRemoved)
+    {
+        if (View.IsReportedRemoved == isRemoved) return;
+        View.IsReportedRemoved = isRemoved;
+        FindRemovalMarker(options, storage)?.Set(isRemoved);
+    }
+
     public RaftOptions ToRaftOptions(TimeProvider time) => new()
     {
         Self = Self,
@@ -185,6 +193,9 @@ internal sealed class Replica(
         var (valueBytes, fileBytes) = store.Values?.Files.Measure() ?? default;
         return new(logBytes + (Snapshots?.Newest?.SizeBytes ?? 0) + valueBytes, fileBytes, View.State.FootprintBytes);
     }
+
+    private static RemovalMarker? FindRemovalMarker(NodeOptions options, LiveStorage storage) =>
+        storage.Snapshots is { Files: var files } ? new(files, options.DataDirectory, storage.Incarnation) : null;
 
     private static MemberContact ToContact(MemberInfo member)
     {

@@ -4,6 +4,7 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.StateMachine.Views;
 using Microsoft.Extensions.Logging;
@@ -19,6 +20,7 @@ internal sealed class ReplicaView(
     private volatile IReadOnlyList<MemberInfo>? _members;
     private volatile bool _isDetached;
     private volatile bool _isUnlisted;
+    private volatile bool _hasHadLeader;
     private volatile bool _isStopping;
     private volatile int _mostMembers;
     private bool _wasMember;
@@ -63,7 +65,7 @@ internal sealed class ReplicaView(
     public CoreStatus Core
     {
         get => _core;
-        set => _core = value;
+        set => (_core, _hasHadLeader) = (value, _hasHadLeader || !value.Leader.IsNone);
     }
 
     /// <summary>The state machine. The StorageActor publishes it before it reports a result or wakes a watch.</summary>
@@ -90,6 +92,9 @@ internal sealed class ReplicaView(
     /// <summary>Why the node sends its clients to the other members, or null if it serves them.</summary>
     public NodeProblem? Withdrawal => Problems.Find(ProblemKind.Removed) ?? Problems.Find(ProblemKind.Withdrawn);
 
+    /// <summary>Whether a problem keeps the node from applying new entries.</summary>
+    public bool IsStale => Problems.All.Any(problem => problem.Kind == ProblemKind.Removed || problem.Kind.MakesStale());
+
     /// <summary>How many more voters may fail, as the NodeActor last counted them.</summary>
     public int SpareVoters { get; set; }
 
@@ -97,6 +102,16 @@ internal sealed class ReplicaView(
 
     /// <summary>Whether the node has not caught up since its start. Its state can then lack writes that are in its own log.</summary>
     public bool IsCatchingUp { get; set; }
+
+    /// <summary>
+    /// Whether the others may have committed entries while this node was down, and it has no leader to tell it. Up to two voters are part
+    /// of every quorum, so they have all committed entries.
+    /// </summary>
+    public bool MayHaveMissedEntries => (IsCatchingUp || !_hasHadLeader) && Core.Leader.IsNone
+        && (_isUnlisted || GetSelf(Members).IsLearner || Members.Count(member => !member.IsLearner) > 2);
+
+    /// <summary>Whether the state contains the whole log, and there is no leader that could send more.</summary>
+    public bool HasNothingToApply => Core is { Leader.IsNone: true, LastIndex: > 0 } core && State.AppliedIndex >= core.LastIndex;
 
     /// <summary>The progress of the start, if it is the reason why the node serves no requests. A missing leader comes first.</summary>
     public string? Starting => Core.Leader.IsNone ? null : Problems.Find(ProblemKind.Starting)?.Description;
@@ -194,7 +209,18 @@ internal sealed class ReplicaView(
     /// <summary>
     /// Whether the node must assume that it was removed. After a restart, it cannot know that the removal in its log was committed.
     /// </summary>
-    public bool SeemsRemoved => (_isUnlisted && Core.Leader.IsNone) || Problems.Find(ProblemKind.Removed) is not null;
+    public bool SeemsRemoved => (_isUnlisted && Core.Leader.IsNone) || _isDetached || IsReportedRemoved;
+
+    /// <summary>Whether a peer has reported this node's removal, and no leader has contacted the node since.</summary>
+    public bool IsReportedRemoved { get; set; }
+
+    /// <summary>The last configuration that this process has seen committed.</summary>
+    public MemberNotice? Notice { get; private set; }
+
+    /// <summary>Whether a peer's members are newer than this node's whole log, and lack it. Older ones can predate its addition.</summary>
+    public bool IsRemovedBy(MemberNotice? notice) =>
+        notice?.ClusterId == clusterId && !notice.Members.Contains(self.Id) && !_isUnlisted
+        && Core is { LastIndex: > 0 } core && (notice.Term, notice.Index).CompareTo((core.LastTerm, core.LastIndex)) > 0;
 
     /// <summary>Adopts the members of a committed configuration. Until then, the members are those of the start.</summary>
     public void ApplyConfiguration(ConfigurationInUse configuration)
@@ -203,6 +229,7 @@ internal sealed class ReplicaView(
         _isUnlisted = OmitsSelf(configuration.Latest);
         if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
         _members = ToMemberInfos(configuration.Latest);
+        Notice = new(clusterId, Core.LastTerm, Core.LastIndex, [.. configuration.Latest.Members.Select(member => member.Id)]);
         CommittedClientAddress = configuration.Latest.Find(self.Id)?.Contact.ClientAddress;
 
         // A joining node may replay a configuration from before it was added. That is not a removal.

@@ -19,6 +19,7 @@ public sealed class DamagedValueTests
 
         // A backup makes the member take a snapshot. Without one, its next start would write the values again from the log.
         (await SaveAsync(cluster, n3, "before")).ExitCode.ShouldBe(0);
+        await n3.WriteAsync("only-in-the-log", "1");
         foreach (var node in cluster.Nodes) await node.KillAsync();
         var files = n3.ValueFiles;
         var bytes = await File.ReadAllBytesAsync(files[0].FullName);

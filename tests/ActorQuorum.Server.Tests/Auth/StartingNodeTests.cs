@@ -77,8 +77,11 @@ public sealed class StartingNodeTests
     public async Task A_restarted_member_is_unavailable_until_it_has_a_quorum()
     {
         var directory = Directory.CreateTempSubdirectory("actorquorum-restart-");
-        NodeOptions OnDisk(NodeOptions options) =>
-            options with { Storage = StorageKind.Disk, DataDirectory = Path.Combine(directory.FullName, options.Name) };
+        NodeOptions OnDisk(NodeOptions options) => options with
+        {
+            Storage = StorageKind.Disk, DataDirectory = Path.Combine(directory.FullName, options.Name),
+            Snapshot = new() { IgnoresUsers = true },
+        };
         try
         {
             await using (var before = new InMemoryCluster(2) { ElectionTimeout = TimeSpan.FromSeconds(1) })

@@ -62,6 +62,21 @@ public sealed class GrpcFailoverTests
         }
     }
 
+    [Fact]
+    public async Task A_login_fails_over_only_if_the_drained_member_is_stale()
+    {
+        const string Login = "/etcdserverpb.Auth/Authenticate";
+        await using var rig = await ServerRig.OpenAsync();
+        var problems = WithdrawalGateTests.Withdraw(rig);
+        await using var connection = await ConnectAsync(rig, s_library, Call(1, Login, new AuthenticateRequest()));
+        (await ReadAsync(connection, Headers)).ShouldNotBeNull();
+
+        problems.Set(new(ProblemKind.CannotCatchUp, "The disk is full.", "Free some space."));
+        await connection.WriteAsync(Call(3, Login, new AuthenticateRequest()));
+
+        (await ReadAsync(connection, GoAway)).ShouldBe([0, 0, 0, 1, 0, 0, 0, 0], "only the first login was processed");
+    }
+
     private static async Task<NetworkStream> ConnectAsync(ServerRig rig, byte[] settings, byte[] call)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

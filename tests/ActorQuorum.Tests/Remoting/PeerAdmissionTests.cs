@@ -71,10 +71,12 @@ public sealed class PeerAdmissionTests : IDisposable
     {
         await _files.CreateRootAsync("ca");
         await using var systems = new NodeSystems();
+        var index = 1;
         var leaderId = MemberId.None;
         var receiver = await StartAsync(1, options => options with
         {
             AcceptsUnknownPeers = () => leaderId.IsNone, GetLeader = () => leaderId,
+            GetNotice = () => leaderId.IsNone ? null : new(0xC, 1, index, [leaderId]),
         });
         var leader = await StartAsync(2);
         var added = await StartAsync(3);
@@ -85,12 +87,18 @@ public sealed class PeerAdmissionTests : IDisposable
         receiver.Peers.Connect(added.Id, added.Address);
         leaderId = leader.Id;
 
-        await Eventually.ShouldBeAsync(
-            () => service.Peers.GetConnectionStatus(receiver.Id).IsRejected, "the service is disconnected, and notices its rejection");
-        leader.Warnings.Concat(added.Warnings).ShouldBeEmpty();
+        await Eventually.ShouldBeAsync(() => !service.Peers.GetConnectionStatus(receiver.Id).IsConnected, "the service is disconnected");
+        index = 2;
+        foreach (var caller in new[] { service, added })
+        {
+            caller.Peers.Send(receiver.Id, Greeting.Instance);
+            await Eventually.ShouldBeAsync(
+                () => caller.Peers.GetConnectionStatus(receiver.Id).Notice is (0xC, 1, 2, [{ Value: 2 }]),
+                "both rejected and admitted callers learn the members");
+        }
 
-        await receiver.System.Terminate();
-        await Eventually.ShouldBeAsync(() => !service.Peers.GetConnectionStatus(receiver.Id).IsRejected, "a stopped node rejects nobody");
+        service.Peers.GetConnectionStatus(receiver.Id).IsConnected.ShouldBeFalse();
+        leader.Warnings.Concat(added.Warnings).ShouldBeEmpty();
 
         async Task<TestMember> StartAsync(ulong id, Func<PeerOptions, PeerOptions>? change = null)
         {

@@ -34,7 +34,7 @@ public sealed class RetainedLogTests
     public async Task Authentication_is_enforced_before_its_unloaded_command_is_replayed()
     {
         await using var cluster = new UncachedCluster(2);
-        await cluster.StartAllAsync();
+        await cluster.StartAllAsync(options => options with { Snapshot = options.Snapshot with { IgnoresUsers = true } });
         await cluster.PutAsync("a");
         var leader = await cluster.LeaderAsync();
         foreach (var line in new[] { "user add root", "user grant root root", "enable" })

@@ -64,7 +64,7 @@ public sealed class LoggedRevocationTests
         var reported = random.Few(3, () => random.Next(4));
         foreach (var index in reported) guard.HearMember(index == 0 ? default : new(index, 1), isLeader: random.OneIn(2));
         var applied = random.Next(4);
-        guard.MayHaveMissedEnable(new KeyValueStore().Publish(applied, 1), hasLeader: random.OneIn(2)).ShouldBe(
+        guard.MayHaveMissedEnable(new KeyValueStore().Publish(applied, 1), mayHaveMissedEntries: random.OneIn(2)).ShouldBe(
             reported.Any(index => index > applied), $"seed {seed}: at {applied}, members report users at [{string.Join(", ", reported)}]");
     }
 

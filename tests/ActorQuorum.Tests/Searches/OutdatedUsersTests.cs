@@ -33,11 +33,76 @@ public sealed class OutdatedUsersTests
     [MemberData(nameof(Seeds))]
     public void A_member_without_a_leader_revives_no_access(int seed)
     {
-        _cluster = new(3, (ulong)seed, node => node with { Snapshot = new() { Entries = 50 } });
-        _cluster.Servers.HasUsers = true;
-        _member = Random.Pick(_cluster.Nodes);
+        Start(3, seed, ignoresUsers: seed % 12 != 2);
         Action[] scenarios = [RestartAfterRevocations, Remove, RestartAfterRevocations, RemoveWhileDown, MissEnable, HaveNoUsers];
         scenarios[seed % scenarios.Length]();
+    }
+
+    [Fact]
+    public void A_reported_removal_ends_when_the_member_is_added_again()
+    {
+        Start(3, seed: 1);
+        RemoveWhileDown();
+        _cluster.Heal();
+        _cluster.RunUntilEnded(_cluster.Attach(_cluster.RunUntilLeader(), _member));
+        Heal();
+        CutOff(restarts: 1);
+        Expect(IsAdministrator(LogIn("root")), true, "root on a member that was added again");
+    }
+
+    [Fact]
+    public void Only_a_newer_list_of_the_same_cluster_proves_a_removal()
+    {
+        Start(3, seed: 1);
+        AddAdministrators();
+        _cluster.RunUntilConverged();
+        var view = _member.Actors!.View;
+        var newer = view.Notice! with { Term = view.Core.LastTerm, Index = view.Core.LastIndex + 1 };
+        view.IsRemovedBy(newer).ShouldBeFalse();
+        view.IsRemovedBy(newer with { Members = [] }).ShouldBeTrue();
+        view.IsRemovedBy(newer with { Members = [], Index = 1 }).ShouldBeFalse();
+        view.IsRemovedBy(newer with { Members = [], ClusterId = 1 }).ShouldBeFalse();
+    }
+
+    [Theory]
+    [InlineData(3, 0)]
+    [InlineData(2, 1)]
+    public void Unused_users_block_no_reads_on_a_member_that_kept_running_or_is_in_every_quorum(int members, int restarts)
+    {
+        Start(members, seed: 1);
+        AddAdministrators();
+        Heal();
+        CutOff(restarts);
+        ExpectData(token: null, true, "anybody while authentication is disabled");
+    }
+
+    [Fact]
+    public void A_new_password_and_a_restored_role_work_after_a_crash()
+    {
+        Start(3, seed: 1);
+        AddAdministrators();
+        Change("enable");
+        TakeSnapshot();
+        Change("user revoke bob root", "user grant bob root", "user password root");
+        _cluster.RunFor(TimeSpan.FromSeconds(3));
+        CutOff(restarts: 1);
+        Expect(IsAdministrator(LogIn("bob")), true, "a restored administrator");
+        Expect(IsAdministrator(LogIn("root", "new")), true, "the new password");
+        Expect(LogIn("root") is not null, false, "the old password");
+        _member.Actors!.View.HasNothingToApply.ShouldBeTrue("the snapshot has the whole log, so the member can send a backup");
+
+        Heal();
+        Commit(Command.Encode(CommandKind.Put, new PutRequest { Key = s_key }, Caller.Process));
+        Heal();
+        CutOff(restarts: 1);
+        _member.Actors!.View.HasNothingToApply.ShouldBeFalse("a backup would lack the last write");
+    }
+
+    private void Start(int members, int seed, bool ignoresUsers = false)
+    {
+        _cluster = new(members, (ulong)seed, node => node with { Snapshot = new() { Entries = 50, IgnoresUsers = ignoresUsers } });
+        _cluster.Servers.HasUsers = true;
+        _member = Random.Pick(_cluster.Nodes);
     }
 
     private void RestartAfterRevocations()
@@ -97,6 +162,9 @@ public sealed class OutdatedUsersTests
         {
             _cluster.Restart(_member);
             _cluster.RunFor(TimeSpan.FromSeconds(15));
+            CutOff(restarts: 0);
+            Expect(LogIn("bob") is not null, false, "a deleted user on a removed member that has lost its peers");
+            CutOff(restarts: 1);
         }
         else if (Random.OneIn(2))
         {
@@ -114,7 +182,7 @@ public sealed class OutdatedUsersTests
         if (Random.OneIn(2)) TakeSnapshot();
         _cluster.RunUntilConverged();
         ExpectData(token: null, true, "anybody while authentication is disabled");
-        CutOff(Random.Next(2));
+        CutOff(restarts: 1);
         var enables = !Random.OneIn(3);
         if (enables) Change("enable");
         ExpectData(token: null, false, "anybody on a member that may have missed \"enable\"");
@@ -178,8 +246,10 @@ public sealed class OutdatedUsersTests
         _cluster.RunUntilConverged();
     }
 
-    private string? LogIn(string name) =>
-        Call("Auth/Authenticate", new AuthenticateRequest { Name = name, Password = name }, token: null) is { } response
+    private string? LogIn(string name) => LogIn(name, name);
+
+    private string? LogIn(string name, string password) =>
+        Call("Auth/Authenticate", new AuthenticateRequest { Name = name, Password = password }, token: null) is { } response
             ? AuthenticateResponse.Parser.ParseFrom(response).Token
             : null;
 

@@ -32,7 +32,7 @@ internal sealed class ServedNode(SimulatedCluster cluster, SimulatedNode node) :
 
     public bool IsReplayingAuth => _auth.IsReplaying(_view.State);
 
-    public bool MayHaveMissedAuth => _auth.MayHaveMissedEnable(_view.State, hasLeader: !_view.Core.Leader.IsNone);
+    public bool MayHaveMissedAuth => _auth.MayHaveMissedEnable(_view.State, _view.MayHaveMissedEntries);
 
     public string? Starting => _view.Starting;
 

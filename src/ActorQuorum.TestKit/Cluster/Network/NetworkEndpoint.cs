@@ -1,6 +1,7 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.TestKit.Cluster.Invariants;
 using ActorQuorum.TestKit.Cluster.Invariants.Members;
 using ActorQuorum.TestKit.Processes;
@@ -18,6 +19,8 @@ internal sealed class NetworkEndpoint(
     private readonly Dictionary<NetworkEndpoint, bool> _admitted = [];
 
     public string Name => identity.Contact.Name;
+
+    public MemberNotice? Notice => identity.GetNotice();
 
     public long Number => number;
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.TestKit.Cluster.Recording;
 using ActorQuorum.TestKit.Invariants;
 using ActorQuorum.TestKit.Processes;
@@ -98,6 +99,8 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     /// <summary>Whether a connection from one node to another could be open.</summary>
     public bool AreLinked(MemberId from, MemberId to) => _endpoints.ContainsKey(to) && !IsCut(from, to) && !IsCut(to, from);
+
+    public MemberNotice? GetNotice(MemberId member) => _endpoints[member].Notice;
 
     /// <summary>Restores all links, and stops dropping, duplicating, reordering and delaying messages.</summary>
     public void Heal()

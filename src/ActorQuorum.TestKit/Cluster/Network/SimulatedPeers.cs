@@ -38,7 +38,9 @@ internal sealed class SimulatedPeers(
         if (_peers.Remove(member)) network.Disconnect(self, member);
     }
 
-    public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.Contains(member) && network.AreLinked(self, member));
+    public PeerConnection GetConnectionStatus(MemberId member) => _peers.Contains(member) && network.AreLinked(self, member)
+        ? new(member, IsConnected: true) { Notice = network.GetNotice(member) }
+        : new(member, IsConnected: false);
 
     public int? GetSupportedLevel(MemberId member) => network.GetSupportedLevel(self, member);
 }

@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Operations;
 using Akka.Actor;
@@ -23,6 +24,8 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
 
     private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(1);
 
+    private static readonly TimeSpan s_pauseForUsers = TimeSpan.FromSeconds(1);
+
     /// <summary>Expensive transactions trigger a snapshot after this total time, because a restart would run them again.</summary>
     private static readonly TimeSpan s_maxWorkerTime = TimeSpan.FromSeconds(2);
 
@@ -38,6 +41,8 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     private TimeSpan _notBefore;
     private TimeSpan _retryAt;
     private long _neededIndex;
+    private AuthState _savedUsers = node.View.State.View.Auth;
+    private TimeSpan _usersNotBefore;
 
     /// <summary>Whether the newest snapshot still contains values that are now in files, or refers to their old locations.</summary>
     private bool _haveValuesMoved = node.Snapshots?.Newest is { References: null } && node.View.State.View.Keys.Sizes.DiskBytes > 0;
@@ -47,6 +52,11 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     public bool IsWanted => node.Snapshots is not null && node.View.State is var state
         && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
             || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedForRoom)));
+
+    /// <summary>A node that restarts without a leader honours a new password or role only if its snapshot has it.</summary>
+    public bool HasUnsavedUsers =>
+        node.Snapshots is not null && !node.SnapshotOptions.IgnoresUsers && node.View.State.View.Auth is var users
+        && users.Version != _savedUsers.Version && (users.IsEnabled || _savedUsers.IsEnabled);
 
     public bool IsCapturing => _isCapturing;
 
@@ -130,6 +140,12 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     {
         WaitsForRest = false;
         if (_isCapturing || _applied.Index == 0) return;
+        if (HasUnsavedUsers && context.Now >= _usersNotBefore && !WaitsForReplay)
+        {
+            (_savedUsers, _usersNotBefore) = (node.View.State.View.Auth, context.Now + s_pauseForUsers);
+            Need(_applied.Index);
+        }
+
         var isIndexFull = (node.Store.Files.IndexFullness >= 1 || IsTreeTooLarge || HasManyTrees) && context.Now >= _retryAt;
         if (!(_isRequested || isIndexFull || ((IsDue() || IsLogTooLong) && !WaitsForReplay))) return;
         WaitsForRest = node.Store.Outcomes.Parts.IsOpenAt(_applied.Index);

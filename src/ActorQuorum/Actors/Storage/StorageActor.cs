@@ -88,7 +88,7 @@ internal sealed class StorageActor : TurnActor
 
         if (_applier.AllowsSnapshot) _snapshots.TakeIfDue();
         _context.IsStorageBusy = _unmarkedSince is not null || _node.Disk is { IsNearReserve: true } || view.State.IsFreeing
-            || _snapshots.IsWanted || _applier.IsBlocked;
+            || _snapshots.IsWanted || _snapshots.HasUnsavedUsers || _applier.IsBlocked;
     }
 
     private void Persist(PersistWork work)

@@ -47,24 +47,27 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
         if (message is ConfigurationInUse or PeerLost) _nextCheck = context.Now;
     }
 
-    private bool IsSilent(MemberId member) =>
-        _node.Peers.GetConnectionStatus(member) is { IsConnected: true } or { IsRejected: true } && !_node.Reaches(member);
+    private bool IsSilent(MemberId member) => _node.Peers.GetConnectionStatus(member).IsConnected && !_node.Reaches(member);
+
+    private bool ReportsRemoval(MemberInfo member) => _node.View.IsRemovedBy(_node.Peers.GetConnectionStatus(member.Id).Notice);
 
     private string Describe(MemberInfo member) =>
         $"{(member.Name.Length > 0 ? member.Name : member.Id)} ({_node.Peers.GetDialledAddress(member.Id) ?? member.PeerAddress})";
 
-    /// <summary>Nobody tells a member that was removed while it was down. The others are reachable, but never respond.</summary>
+    /// <summary>Peers of older releases report no members, but only stay silent. That drains the node, but proves nothing.</summary>
     private bool CheckRemoval(bool isLeaderless)
     {
+        _node.SetReportedRemoved(context.Core.Leader.IsNone && (_node.View.IsReportedRemoved || _node.View.Members.Any(ReportsRemoval)));
+        var isRemoved = _node.View.IsDetached || _node.View.IsReportedRemoved;
         var isIgnored = isLeaderless && _node.View.Core.CanVote && _node.GetVoters().Count(IsSilent) >= _node.GetQuorumSize();
-        var description = _node.View.IsDetached ? $"{_node.Name} was removed from the cluster."
+        var description = isRemoved ? $"{_node.Name} was removed from the cluster."
             : isIgnored ? $"A majority of the members ignores {_node.Name}: "
                 + "either it was removed while it was offline, or the other members cannot connect to it."
             : null;
         const string Remedy = "Stop the node, or add it to the cluster again (docs/operate/members.md).";
         const string Doubt =
             "Check the logs of the other members. If this node was removed, stop it. Otherwise repair the network or the certificates.";
-        _board.Show(ProblemKind.Removed, description, _node.View.IsDetached ? Remedy : Doubt);
+        _board.Show(ProblemKind.Removed, description, isRemoved ? Remedy : Doubt);
         return description is not null;
     }
 

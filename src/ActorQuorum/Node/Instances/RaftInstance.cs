@@ -63,7 +63,7 @@ internal sealed partial class RaftInstance
 
     public bool IsReplayingAuth => _auth.IsReplaying(Actors.View.State);
 
-    public bool MayHaveMissedAuth => _auth.MayHaveMissedEnable(Actors.View.State, hasLeader: !Actors.View.Core.Leader.IsNone);
+    public bool MayHaveMissedAuth => _auth.MayHaveMissedEnable(Actors.View.State, Actors.View.MayHaveMissedEntries);
 
     public bool HasEnded => _environment.Lifetime.HasEnded;
 

@@ -36,6 +36,7 @@ internal sealed class RealEnvironment : IAsyncDisposable
         peers = peers with
         {
             AcceptsUnknownPeers = peers.AcceptsUnknownPeers ?? (() => _view?.MayNotKnowItsLeader == true),
+            GetNotice = () => _view?.Notice,
             GetLeader = () => _view?.Core.Leader ?? MemberId.None,
         };
         _peers = new(system, peers, loggers.CreateLogger("ActorQuorum.Transport"));

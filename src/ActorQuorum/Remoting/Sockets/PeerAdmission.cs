@@ -18,6 +18,8 @@ namespace ActorQuorum.Remoting.Sockets;
 /// </remarks>
 internal sealed class PeerAdmission : IExtension
 {
+    public const string UnknownHost = $"{NotForMember}: the caller was removed, or this node has not learned of it yet";
+
     private const string NotForMember = "its certificate is not valid for the host of a member's peer address";
 
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromSeconds(1);
@@ -29,6 +31,8 @@ internal sealed class PeerAdmission : IExtension
     public Func<bool> AdmitsUnknownHosts { get; set; } = static () => true;
 
     public Func<string?> GetLeaderHost { get; set; } = static () => null;
+
+    public Func<MemberNotice?> GetNotice { get; set; } = static () => null;
 
     public static PeerAdmission Get(ActorSystem system) => system.WithExtension<PeerAdmission, Provider>();
 
@@ -45,7 +49,7 @@ internal sealed class PeerAdmission : IExtension
 
         // A common name is usually a user's name, unless this cluster's certificates name their hosts that way.
         if (!certificate.IsValidFor(advertisedHost, allowsCommonName: !own.ListsHosts())) return NotForMember;
-        if (!AdmitsUnknownHosts()) return $"{NotForMember}: the caller was removed, or this node has not learned of it yet";
+        if (!AdmitsUnknownHosts()) return UnknownHost;
         try
         {
             // Some CAs, such as Vault, copy a user's name into the subject alternative names.

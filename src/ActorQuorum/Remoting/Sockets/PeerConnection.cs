@@ -3,8 +3,8 @@ namespace ActorQuorum.Remoting.Sockets;
 /// <summary>The outgoing connection to another member.</summary>
 internal readonly record struct PeerConnection(MemberId Id, bool IsConnected)
 {
-    /// <summary>Whether the member turned this node away after the last TLS handshake, although its certificate is in order.</summary>
-    public bool IsRejected { get; init; }
+    /// <summary>The last list of members that the member has reported. It outlasts the connection.</summary>
+    public MemberNotice? Notice { get; init; }
 
     /// <summary>Only an inspection measures the queue.</summary>
     public PeerQueue Queue { get; init; }

@@ -36,7 +36,6 @@ internal sealed class PeerDialer(SocketTransport transport, PortTls? files, Canc
         catch
         {
             _backoff.OnFailed(remote);
-            SendQueues.Get(transport.System).SetRejected(remote, isRejected: false);
             throw;
         }
     }
@@ -69,7 +68,6 @@ internal sealed class PeerDialer(SocketTransport transport, PortTls? files, Canc
             network.IsEstablished = true;
             var association = transport.Open(stream, new FrameBuffer(stream), remote, verdict.Chain, reached);
             if (reached is not null) _ = FollowNameAsync(association, at, reached);
-            if (files is not null) _ = NoteRejectionAsync(association, files);
             return association;
         }
         catch (Exception cause)
@@ -81,14 +79,6 @@ internal sealed class PeerDialer(SocketTransport transport, PortTls? files, Canc
                 transport.Warn($"dial {at}", remote, $"Cannot connect to {where}: {problem}", LogThrottle.ForeignPeriods);
             throw new InvalidAssociationException(problem, cause);
         }
-    }
-
-    /// <summary>A member that was removed while it was down can tell only from this, because the others no longer admit it.</summary>
-    private async Task NoteRejectionAsync(SocketAssociation association, PortTls tls)
-    {
-        await association.Closed.ConfigureAwait(false);
-        var hasOwnFault = tls.Faults.Any() || tls.Loaded.Ends.Any(end => end.Time <= transport.Time.GetUtcNow());
-        SendQueues.Get(transport.System).SetRejected(association.RemoteAddress, !association.HasReceived && !hasOwnFault);
     }
 
     private async Task FollowNameAsync(SocketAssociation association, HostAndPort at, IPAddress reached)

@@ -8,7 +8,7 @@ namespace ActorQuorum.Remoting.Sockets;
 /// <summary>Shows the open sockets of an actor system and their send queues. Akka.Remote gives no access to its transports.</summary>
 internal sealed class SendQueues : IExtension
 {
-    private readonly ConcurrentDictionary<(string? Host, int? Port), bool> _rejecting = new();
+    private readonly ConcurrentDictionary<(string? Host, int? Port), MemberNotice> _notices = new();
     private volatile IEnumerable<SocketAssociation> _open = [];
 
     /// <summary>The certificates of these sockets. Null without TLS.</summary>
@@ -31,14 +31,10 @@ internal sealed class SendQueues : IExtension
     public IPAddress? FindResolved(Address peer) =>
         Find(peer).Select(association => association.Resolved).OfType<IPAddress>().FirstOrDefault();
 
-    /// <inheritdoc cref="PeerConnection.IsRejected"/>
-    public bool IsRejectedBy(Address peer) => _rejecting.ContainsKey((peer.Host, peer.Port));
+    /// <inheritdoc cref="PeerConnection.Notice"/>
+    public MemberNotice? FindNotice(Address peer) => _notices.GetValueOrDefault((peer.Host, peer.Port));
 
-    public void SetRejected(Address peer, bool isRejected)
-    {
-        if (isRejected) _rejecting[(peer.Host, peer.Port)] = true;
-        else _rejecting.TryRemove((peer.Host, peer.Port), out _);
-    }
+    public void RecordNotice(Address peer, MemberNotice notice) => _notices[(peer.Host, peer.Port)] = notice;
 
     private IEnumerable<SocketAssociation> Find(Address peer) =>
         _open.Where(association => association.RemoteAddress.Host == peer.Host && association.RemoteAddress.Port == peer.Port);

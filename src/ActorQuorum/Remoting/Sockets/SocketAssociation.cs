@@ -49,8 +49,8 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
 
     public LinkProgress Progress { get; }
 
-    /// <summary>Whether a frame has arrived.</summary>
-    public bool HasReceived { get; set; }
+    /// <summary>Whether the peer has opened the connection.</summary>
+    public bool IsInbound { get; set; }
 
     public Task Closed => _closed.Task;
 
@@ -134,16 +134,17 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         Close(DisassociateInfo.Unknown);
     }
 
-    public void SendReceipt()
+    public bool TrySendHeartbeat(ReadOnlySpan<byte> frame)
     {
         lock (_gate)
         {
             // The peer expects Akka's handshake as the first frame.
-            if (!_hasWritten || _isClosing || _isClosed || !HasRoomFor(0)) return;
-            _waiting.AppendFrame(LinkProgress.Receipt.Span);
+            if (!_hasWritten || _isClosing || _isClosed || !HasRoomFor(0)) return false;
+            _waiting.AppendFrame(frame);
         }
 
         ScheduleFlush();
+        return true;
     }
 
     // Use reference equality. Akka's default compares addresses, which two connections can share.

@@ -16,7 +16,10 @@ internal sealed class SocketReader(
 
     private static readonly InboundPayload s_heartbeat = new(ByteString.CopyFrom(LinkProgress.Heartbeat.Span));
 
+    private readonly PeerAdmission _admission = PeerAdmission.Get(transport.System);
     private long _reportedAt;
+    private bool _hasDelivered;
+    private MemberNotice? _sentNotice;
 
     /// <summary>Returns when the peer has closed the connection.</summary>
     public Task RunAsync() => PollingThread.IsInUse
@@ -55,14 +58,17 @@ internal sealed class SocketReader(
         {
             ReportLife();
             var isReceiptDue = connection.Progress.RecordRead(hasCompletedFrame: !frames.IsEmpty, received.IsInsideFrame);
-            if (isReceiptDue) connection.SendReceipt();
+            if (isReceiptDue) connection.TrySendHeartbeat(LinkProgress.Receipt.Span);
+            if (connection.IsInbound) SendNotice();
             while (frames.Length > 0)
             {
                 var frame = FrameBuffer.Split(ref frames);
                 if (frame.Span.SequenceEqual(LinkProgress.Receipt.Span)) connection.Progress.RecordReceipt();
-                if (!connection.HasReceived || !transport.Lanes.TryDeliver(frame))
+                if (!connection.IsInbound && MemberNotice.Read(frame) is { } notice)
+                    SendQueues.Get(transport.System).RecordNotice(connection.RemoteAddress, notice);
+                if (!_hasDelivered || !transport.Lanes.TryDeliver(frame))
                     listener.Notify(new InboundPayload(ByteString.CopyFrom(frame.Span)));
-                connection.HasReceived = true;
+                _hasDelivered = true;
             }
         }
         finally
@@ -71,11 +77,17 @@ internal sealed class SocketReader(
         }
     }
 
+    private void SendNotice()
+    {
+        if (_admission.GetNotice() is { } notice && notice != _sentNotice && connection.TrySendHeartbeat(notice.ToFrame()))
+            _sentNotice = notice;
+    }
+
     /// <summary>Akka's failure detector sees neither incomplete frames nor those of a lane. Its handshake must come first.</summary>
     private void ReportLife()
     {
         var now = transport.Time.GetTimestamp();
-        if (!connection.HasReceived || transport.Time.GetElapsedTime(_reportedAt, now) < transport.LifeReportPeriod) return;
+        if (!_hasDelivered || transport.Time.GetElapsedTime(_reportedAt, now) < transport.LifeReportPeriod) return;
         _reportedAt = now;
         listener.Notify(s_heartbeat);
     }

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Security;
@@ -248,11 +249,13 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
                     certificate, RemoteFrame.ReadAdvertisedHost(received.FirstFrame),
                     _tls!.Loaded.Certificate.TargetCertificate, Options.Host, handshake.Token).ConfigureAwait(false);
                 verdict = verdict with { Refusal = rejection };
+                if (rejection == PeerAdmission.UnknownHost) await SendNoticeAsync(stream, handshake.Token).ConfigureAwait(false);
                 if (rejection is not null) throw new IOException(rejection);
             }
 
             network.IsEstablished = true;
             var association = Open(stream, received, remote, verdict.Chain);
+            association.IsInbound = true;
             listener.Notify(new InboundAssociation(association));
             if (certificate is not null) _ = PeerAdmission.Get(System).SuperviseAsync(association, certificate, Options.Host);
             _dialer.ResetBackoff();
@@ -274,6 +277,15 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         {
             _pending.Remove(pending);
         }
+    }
+
+    /// <summary>Lets a rejected caller find out whether it was removed.</summary>
+    private async Task SendNoticeAsync(Stream stream, CancellationToken cancellationToken)
+    {
+        if (PeerAdmission.Get(System).GetNotice()?.ToFrame() is not { } frame) return;
+        byte[] prefixed = [0, 0, 0, 0, .. frame];
+        BinaryPrimitives.WriteInt32LittleEndian(prefixed, frame.Length);
+        await stream.WriteAsync(prefixed, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -56,13 +56,13 @@ internal sealed class StartupAuthGuard
 
     /// <summary>
     /// Whether authentication is disabled in the applied state, but may be enabled in the cluster: either another member has said so, or
-    /// the cluster has users and the node has no leader to tell it. This is never true in a cluster that has never had a user.
+    /// the cluster has users and may have gone on while the node was down. This is never true in a cluster that has never had a user.
     /// </summary>
-    public bool MayHaveMissedEnable(PublishedState state, bool hasLeader)
+    public bool MayHaveMissedEnable(PublishedState state, bool mayHaveMissedEntries)
     {
         if (state.View.Auth.IsEnabled) return false;
         if (IsPending(_memberEntry.Value, state)) return true;
-        return !hasLeader && (!state.View.Auth.Users.IsEmpty || (_logAddsUser && IsPending(_changedAt, state)));
+        return mayHaveMissedEntries && (!state.View.Auth.Users.IsEmpty || (_logAddsUser && IsPending(_changedAt, state)));
     }
 
     public bool IsReplaying(PublishedState state) => IsPending(_changedAt, state) || IsPending(LeaderEntry, state);

@@ -8,7 +8,7 @@ namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
 public sealed class BackupSourceTests
 {
     [Fact]
-    public async Task A_member_that_is_cut_off_gives_a_backup_only_as_the_last_choice_and_none_after_a_restart()
+    public async Task A_member_that_is_cut_off_gives_a_backup_only_as_the_last_choice()
     {
         await using var cluster = new RealCluster(3);
         var current = cluster.Nodes[0];
@@ -42,10 +42,13 @@ public sealed class BackupSourceTests
         await old.KillAsync();
         old.Start();
         await old.WaitForStartupAsync();
-        var refused = await CliProcess.RunAsync("snapshot", "save", "-", "--endpoints", old.ClientAddress, "--timeout", "60s");
-        refused.Errors.ShouldContain("has not caught up since it started");
 
-        // The refusal does not keep aq from the only member that has anything to give.
+        // The last backup has left a snapshot of the whole log.
+        var restarted = await SaveAsync("restarted", old.ClientAddress);
+        restarted.Output.ShouldContain("keys      1");
+        restarted.Errors.ShouldContain("may lack acknowledged writes");
+
+        // Without a quorum, aq prefers the member with the newest data.
         await cluster.Nodes[1].KillAsync();
         var rescued = await SaveAsync("rescued", $"{old.ClientAddress},{current.ClientAddress}");
         rescued.Output.ShouldContain("keys      2");
