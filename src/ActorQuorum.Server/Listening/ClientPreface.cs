@@ -17,17 +17,18 @@ internal readonly record struct ClientPreface(int? Settings, bool HasRequest)
     /// <summary>Reads until the condition holds, the time is up or the connection ends, and leaves all bytes for Kestrel.</summary>
     public static async ValueTask<ClientPreface> PeekAsync(PipeReader input, Func<ClientPreface, bool> isEnough, TimeSpan timeout)
     {
-        // A cancelled read still returns the buffer, whose bytes must be marked as unexamined, or Kestrel would wait for more.
         using var deadline = new CancellationTokenSource(timeout);
-        using var registration = deadline.Token.Register(input.CancelPendingRead);
         ClientPreface preface = default;
         try
         {
             while (true)
             {
-                var result = await input.ReadAsync(CancellationToken.None);
+                var result = await input.ReadAsync(deadline.Token);
                 preface = Parse(result.Buffer);
-                var isDone = isEnough(preface) || result.IsCompleted || result.IsCanceled || result.Buffer.Length >= MaxBytes;
+
+                // Bytes that were examined here do not wake Kestrel, so it would never reject a malformed first frame.
+                var lacksSettings = preface.Settings is null && result.Buffer.Length >= MagicBytes + FrameHeaderBytes;
+                var isDone = isEnough(preface) || lacksSettings || result.IsCompleted || result.Buffer.Length >= MaxBytes;
                 input.AdvanceTo(result.Buffer.Start, isDone ? result.Buffer.Start : result.Buffer.End);
                 if (isDone) return preface;
             }
