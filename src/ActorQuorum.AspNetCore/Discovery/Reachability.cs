@@ -26,7 +26,7 @@ internal sealed class Reachability
 internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 {
     /// <summary>One success does not end a failure, because a replica can fail on some routes and work on others.</summary>
-    private const int SuccessesToRecover = 8;
+    private const int RecentResponses = 8;
 
     /// <summary>TCP repeats a lost handshake after a second.</summary>
     private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(2);
@@ -41,6 +41,9 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
     private long _calls;
     private long _peerCallsAtLastTurn;
     private long _recoversAtAnswer;
+
+    /// <summary>One bit for each recent response, which is set for an error.</summary>
+    private volatile byte _recentErrors;
     private long _failedAt;
     private long _seenAt;
     private volatile bool _hasFailed;
@@ -50,8 +53,12 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 
     public long Answers => Volatile.Read(ref _answers);
 
-    /// <summary>Whether a recent response was an error. Errors are quick, and must not attract the calls of slower replicas.</summary>
-    public bool IsFailing => Answers < Volatile.Read(ref _recoversAtAnswer);
+    /// <summary>
+    /// Whether it has recently failed or was overloaded. Errors are quick, and must not attract the calls of slower replicas. A healthy
+    /// replica also returns errors such as 404, so those count only if they are at least half of its recent responses.
+    /// </summary>
+    public bool IsFailing =>
+        Answers < Volatile.Read(ref _recoversAtAnswer) || 2 * byte.PopCount(_recentErrors) >= Math.Clamp(Answers, 1, RecentResponses);
 
     /// <summary>Whether it is suspect because connecting has failed. A replica that is only silent may be serving a slow route.</summary>
     public bool IsUnreachable => _hasNoConnection && IsSuspect;
@@ -97,7 +104,9 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
         // A gRPC call that fails at once has the HTTP status 200, and its own status in the headers.
         var isError = response.StatusCode >= HttpStatusCode.BadRequest
             || (response.Headers.NonValidated.TryGetValues("grpc-status", out var status) && status.ToString() != "0");
-        if (isError) Volatile.Write(ref _recoversAtAnswer, Answers + 1 + SuccessesToRecover);
+        lock (_gate) _recentErrors = unchecked((byte)((_recentErrors << 1) | (isError ? 1 : 0)));
+        if (response.StatusCode is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests)
+            Volatile.Write(ref _recoversAtAnswer, Answers + 1 + RecentResponses);
         Volatile.Write(ref _seenAt, Scheduler.Time.GetTimestamp());
         Interlocked.Increment(ref _answers);
         _hasFailed = false;

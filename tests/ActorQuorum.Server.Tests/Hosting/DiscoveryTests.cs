@@ -245,6 +245,11 @@ public sealed class DiscoveryTests
         else IPAddress.Parse(address.DnsSafeHost).ShouldNotBeOneOf(IPAddress.Any, IPAddress.IPv6Any);
     }
 
+    [Fact]
+    public async Task An_occasional_404_does_not_send_calls_to_silent_replicas() =>
+        (await CountCallsAsync(silentReplicas: 2, call => new(call % 5 == 0 ? HttpStatusCode.NotFound : HttpStatusCode.OK)))
+            .ShouldBe([60, 0, 0]);
+
     /// <summary>Makes 60 calls to three fake replicas. The first responds as given, and the next ones count as silent.</summary>
     private static async Task<int[]> CountCallsAsync(int silentReplicas, Func<int, HttpResponseMessage> respond)
     {
