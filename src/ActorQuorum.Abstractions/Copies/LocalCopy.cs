@@ -21,6 +21,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
 
     private static readonly TimeSpan s_maxPauseAfterRefusal = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_tickPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_maxResponseAge = TimeSpan.FromSeconds(2);
 
     /// <summary>A longer gap between two ticks means that the process was paused, or its thread pool blocked.</summary>
     private static readonly TimeSpan s_maxTickGap = TimeSpan.FromSeconds(4);
@@ -185,7 +186,9 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     private async Task ReadAndWatchAsync(Attempt attempt, Attempt? previous)
     {
         var replaced = _store.Gateway.Stay?.Ended ?? CancellationToken.None;
-        await ReadAsync().AnyContext();
+
+        // A response that was delayed on its way is already old. A second slow response is accepted, because the link may just be slow.
+        if (!await TryReadAsync(s_maxResponseAge).AnyContext()) await TryReadAsync(TimeSpan.MaxValue).AnyContext();
         _readAt = _time.GetTimestamp();
         attempt.HasRead = true;
         previous?.NextRead.TrySetResult();
@@ -206,13 +209,16 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         }
     }
 
-    private async Task ReadAsync()
+    /// <summary>Returns false if the first page, which determines the revision, took longer than the limit.</summary>
+    private async Task<bool> TryReadAsync(TimeSpan maxFirstPageTime)
     {
+        var startedAt = _time.GetTimestamp();
         var entries = s_empty.ToBuilder();
         var revision = 0L;
         _sizeBytes = 0;
         await foreach (var page in _store.ReadPagesAsync(_range, _stop.Token).AnyContext())
         {
+            if (revision == 0 && _time.GetElapsedTime(startedAt) > maxFirstPageTime) return false;
             revision = page.Revision;
             _sizeBytes += page.Entries.Sum(GetSize);
             ThrowIfTooLarge();
@@ -221,6 +227,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
 
         Volatile.Write(ref _tickedAt, _time.GetTimestamp());
         Publish(new(entries.Values.SequenceEqual(_current.Sorted.Values) ? _current.Sorted : entries.ToImmutable(), revision));
+        return true;
     }
 
     private void ThrowIfTooLarge()
