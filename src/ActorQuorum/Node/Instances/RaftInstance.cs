@@ -198,6 +198,9 @@ internal sealed partial class RaftInstance
         _environment.Disconnect();
         if (!HasEnded) await StopActorAsync(Actors.StopStorage).ConfigureAwait(false);
         await _environment.DisposeAsync().ConfigureAwait(false);
+
+        // A handler that is still running at a clean stop has not crashed the process.
+        if (!Completion.IsFaulted) Actors.Handlers?.Note.End();
         Actors.Handlers?.Dispose();
         if (!Completion.IsFaulted) Actors.Replica.Revisions.Save();
         if (!Completion.IsFaulted) Actors.Replica.Origin?.Close(Actors.Replica.Peers.Process);
