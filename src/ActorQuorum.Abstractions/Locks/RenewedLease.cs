@@ -13,7 +13,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     public const string Gone = "its lease has expired or was revoked";
 
     private const string NoResponse = "no response to keep-alives";
-    private const string Hung = "the thread pool of this process is blocked, and has made no progress for longer than MaxStall";
+    private const string Hung = "the thread pool of this process is blocked, and has made no progress for longer than MaxStall. "
+        + "If it runs long jobs, start them with TaskCreationOptions.LongRunning, or raise MaxStall";
     private const double RenewAfter = 1.0 / 3;
     private const double AtRiskAfter = 2.0 / 3;
     private const double OverdueAfterIntervals = 1.25;
