@@ -87,7 +87,7 @@ public sealed class OperatorSlipTests : IAsyncLifetime
         foreach (var node in Cluster.Nodes) await node.KillAsync();
         (await RecoverAsync(N1)).ExitCode.ShouldBe(0);
         var address = FreePorts.Client(FreePorts.BasePort(), 1);
-        await N1.Start("--set", $"cluster.members.n1.client=\"{address}\"").WaitForOutputAsync("serving clients");
+        await N1.Start("--set", $"cluster.members.n1.client={address}").WaitForOutputAsync("serving clients");
         await CliProcess.SucceedAsync("put", "key", "new", "--endpoints", address, "--timeout", "60s");
 
         var start = await CliProcess.RunAsync(N2.Start("--set", $"cluster.join={address}"));
