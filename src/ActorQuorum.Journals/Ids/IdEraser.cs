@@ -136,9 +136,29 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
 
     private async Task EraseAsync(JournalPart part, bool isMarked, bool searchesIndexes, CancellationToken cancellationToken)
     {
+        var record = await ReadAsync().AnyContext();
+        try
+        {
+            await EraseAsync(part, record, isMarked, searchesIndexes, cancellationToken).AnyContext();
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.Refused && record.Head is not null)
+        {
+            // If the record is gone, a concurrent erasure has finished first. That one may not have searched the indexes.
+            record = await ReadAsync().AnyContext();
+            if (record.Head is not null) throw;
+            await EraseAsync(part, record, isMarked, searchesIndexes, cancellationToken).AnyContext();
+        }
+
+        async Task<(KeyValue? Head, long Revision)> ReadAsync() =>
+            await new StoreReader(part.Other).GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
+    }
+
+    private async Task EraseAsync(
+        JournalPart part, (KeyValue? Head, long Revision) record, bool isMarked, bool searchesIndexes, CancellationToken cancellationToken)
+    {
         var reader = new StoreReader(part.Other);
         var deleter = new EventDeleter(part.Other, _keys) { TrySendWithRecord = isMarked ? SendAsync : null };
-        var (head, revision) = await reader.GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
+        var (head, revision) = record;
         if (isMarked && head is not null && head.Value.Span is not [IdRecord.ErasingFormat, ..]) throw IsRunning("begun again");
         var unchanged = Txn.ModifiedAt(_keys.Head(_id), head?.ModRevision ?? 0);
         await EraseSnapshotsAsync(part, unchanged, cancellationToken).AnyContext();

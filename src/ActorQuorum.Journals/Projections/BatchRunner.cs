@@ -3,8 +3,6 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Projections;
 
-internal sealed record RunningBatch(string KeyPrefix, string Projection, List<FoundEvent> Events);
-
 /// <summary>
 /// Gives a worker's events to the handler, and commits them. It halves the size of its batches after each one that fails. That finds the
 /// event behind an error, and lets a handler go on that uses a key after writing it, or writes too much for one transaction.
@@ -13,21 +11,46 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
 {
     private const int BatchesBeforeGrowth = 8;
 
+    /// <summary>One stored event cannot be split, and version 0.11 has allowed such a read.</summary>
+    private const string OwnRead =
+        "Its handler has read a key after writing it for the same stored event. That read has missed the write.";
+
+    /// <summary>The actor may be unrelated to the handler, so this is no reason to repeat a batch and its external effects.</summary>
+    private const string ActorRead =
+        "An actor has read a key that an uncommitted batch writes. If the handler reads through that actor, set BatchSize to 1.";
+
     /// <summary>Workers that write the same key get their turn well within this time.</summary>
     private static readonly TimeSpan s_maxConflicts = TimeSpan.FromSeconds(5);
 
     private static readonly AsyncLocal<RunningBatch?> s_current = new();
 
+    private readonly HashSet<string> _warnings = [];
     private int _successes;
-    private bool _hasWarned;
 
     /// <summary>The batch whose handler has called or started the current code, or null.</summary>
     public static RunningBatch? Current => s_current.Value;
+
+    public RunningBatch Running { get; } = new(plan);
 
     public int Size { get; private set; } = plan.BatchSize;
 
     /// <summary>Returns false if the events must come again in smaller batches.</summary>
     public async Task<bool> TryRunAsync(
+        List<FoundEvent> events, WorkerOffsets offsets, List<JournalPosition> positions, CancellationToken abort)
+    {
+        var isCommitted = false;
+        Running.Begin(events);
+        try
+        {
+            return isCommitted = await TryCommitAsync(events, offsets, positions, abort).AnyContext();
+        }
+        finally
+        {
+            Running.End(isCommitted);
+        }
+    }
+
+    private async Task<bool> TryCommitAsync(
         List<FoundEvent> events, WorkerOffsets offsets, List<JournalPosition> positions, CancellationToken abort)
     {
         var startedAt = Scheduler.Time.GetTimestamp();
@@ -37,8 +60,9 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
             var writes = new StoreTransaction();
             var unseen = new UnseenWrites(writes, plan.IsInActor);
             await unseen.ObserveAsync(plan.Store, () => HandleAsync(events, writes, abort)).AnyContext();
-            if ((unseen.IsFound || unseen.IsSuspected) && events.Count > 1) return Shrink(events);
-            if (unseen.IsFound) WarnOnce();
+            if (unseen.IsFound && events.Count > 1) return Shrink(events);
+            if (unseen.IsFound) WarnOnce(OwnRead);
+            if (unseen.IsSuspected && events.Count > 1) WarnOnce(ActorRead);
             try
             {
                 if (await offsets.TryCommitAsync(writes, positions, abort).AnyContext()) return Grow();
@@ -57,7 +81,7 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
 
     private async Task HandleAsync(List<FoundEvent> events, StoreTransaction writes, CancellationToken abort)
     {
-        s_current.Value = new(plan.Journal.Keys.Prefix, plan.Name, events);
+        s_current.Value = Running;
         try
         {
             if (events.Count > 0) await plan.HandleAsync(slices, events, writes, abort).AnyContext();
@@ -69,12 +93,9 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
         }
     }
 
-    /// <summary>One stored event cannot be split, and version 0.11 has allowed such a read.</summary>
-    private void WarnOnce()
+    private void WarnOnce(string text)
     {
-        if (_hasWarned) return;
-        _hasWarned = true;
-        plan.Failed?.Invoke(new("Its handler has read a key after writing it for the same stored event. That read has missed the write."));
+        if (_warnings.Add(text)) plan.Failed?.Invoke(new(text));
     }
 
     private bool Shrink(List<FoundEvent> failed)

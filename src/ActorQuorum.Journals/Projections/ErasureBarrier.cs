@@ -21,20 +21,25 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     private readonly long _startedAt = Scheduler.Time.GetTimestamp();
 
     /// <summary>A handler that erases must not wait for its own projection.</summary>
-    private readonly RunningBatch? _caller = BatchRunner.Current?.KeyPrefix == router.Keys.Prefix ? BatchRunner.Current : null;
+    private readonly RunningBatch? _caller =
+        BatchRunner.Current?.Plan.Journal.Keys.Prefix == router.Keys.Prefix ? BatchRunner.Current : null;
 
     public SortedSet<string> Overtaken { get; } = new(StringComparer.Ordinal);
+
+    public static Task RecordDefectAsync(JournalPart part, string name, CancellationToken stop) =>
+        Registration.ChangeAsync(part, name, now => now with { Defects = now.Defects | Defects.MissedErasedEvents }, stop);
 
     public async Task WaitAsync(JournalPart part, CancellationToken stop)
     {
         var projections = await FindLastOffsetsAsync(part, stop).AnyContext();
-        foreach (var (listed, last) in projections.Where(next => next.Last > 0 && next.Stored.Name != _caller?.Projection))
+        foreach (var (listed, last) in projections.Where(next => next.Last > 0 && next.Stored.Name != _caller?.Plan.Name))
         {
             while (Scheduler.Time.GetElapsedTime(_startedAt) < s_maxWait)
             {
                 var stored = await Registration.ReadAsync(part, listed.Name, stop).AnyContext();
                 var progress = await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext();
-                if (stored.Halt != Halt.None || !progress.IsRunning || !progress.Slot.Needs(_id, last)) break;
+                if (stored.Halt != Halt.None || !progress.IsRunning || progress.AwaitsDecision || !progress.Slot.Needs(_id, last)) break;
+                if (RunningBatch.FindBlocked(router, stored.Name).Any(batch => batch.Contains(persistenceId, last))) break;
                 await Task.Delay(s_pollPause, Scheduler.Time, stop).AnyContext();
             }
         }
@@ -46,11 +51,11 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     {
         foreach (var (stored, last) in await FindLastOffsetsAsync(part, stop).AnyContext())
         {
-            if (last == 0 || (stored.Name == _caller?.Projection && _caller.Events.Exists(found => found.Offset == last))) continue;
+            var batches = stored.Name == _caller?.Plan.Name ? [_caller] : RunningBatch.FindBlocked(router, stored.Name);
+            if (last == 0 || batches.Any(batch => batch.TryMarkErased(part, persistenceId, last))) continue;
             if (!(await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext()).Slot.Needs(_id, last)) continue;
             Overtaken.Add(stored.Name);
-            await Registration.ChangeAsync(part, stored.Name, now => now with { Defects = now.Defects | Defects.MissedErasedEvents }, stop)
-                .AnyContext();
+            await RecordDefectAsync(part, stored.Name, stop).AnyContext();
         }
     }
 

@@ -84,6 +84,9 @@ internal sealed class ProjectionFolder
     /// <summary>A process of version 0.11 works without a claim.</summary>
     public bool HasOnlyClaims => Processes.TrueForAll(process => Claims.Exists(claim => ProcessPrefix + claim.Id == $"{process.Key}"));
 
+    /// <summary>Whether a replica is too old to follow a change of the query, or to preserve the record of one.</summary>
+    public bool HasOlderReplica => Claims.Exists(claim => claim.QueryId.Length == 0);
+
     public bool IsIdle => HasOnlyClaims && Claims.TrueForAll(claim => claim.Slices.Count == 0);
 
     private string ClaimPrefix => $"{Path}running/";
@@ -114,10 +117,9 @@ internal sealed class ProjectionFolder
     {
         var keyPrefix = stored.Part.Keys.Prefix;
         var folder = await ReadAsync(store, $"{ProjectionPlan.Root}{stored.Name}/", stop).AnyContext();
-        if (folder.RaftId != stored.OffsetsIn) return null;
-        return folder.Source?.KeyPrefix == keyPrefix
-            ? folder
-            : await ReadAsync(store, $"{folder.Path}{OtherJournals}{keyPrefix}/", stop).AnyContext();
+        if (folder.Source?.KeyPrefix != keyPrefix)
+            folder = await ReadAsync(store, $"{folder.Path}{OtherJournals}{keyPrefix}/", stop).AnyContext();
+        return stored.OffsetsIn != 0 && folder.Owns(stored) ? folder : null;
     }
 
     public static async Task<ProjectionFolder> ReadAsync(QuorumStore store, string path, CancellationToken stop)

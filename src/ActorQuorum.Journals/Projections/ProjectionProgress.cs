@@ -11,6 +11,9 @@ namespace ActorQuorum.Journals.Projections;
 /// </summary>
 internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
 {
+    /// <summary>Whether its replicas wait for an operator to confirm the offsets, as after a restore.</summary>
+    public bool AwaitsDecision { get; private init; }
+
     /// <param name="router">The journal, which must have read its map.</param>
     /// <param name="stored">The projection's registration in the cluster.</param>
     /// <param name="stop">Stops the read.</param>
@@ -24,7 +27,8 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
                 var hasProcess = folder.Processes.Count > 0;
                 if (stored.HasOrder) return new(hasProcess, stored.Slot);
                 var cluster = parts.TakeWhile(part => part.Name != stored.Part.Name).Count();
-                return new(hasProcess && folder.Source?.RaftId == folder.RaftId, stored.Slot with { Passed = folder.ReadPassed(cluster) });
+                var slot = stored.Slot with { Passed = folder.ReadPassed(cluster) };
+                return new(hasProcess, slot) { AwaitsDecision = folder.Source?.RaftId != folder.RaftId };
             }
         }
         catch (Exception e) when (e is QuorumException or InvalidDataException)

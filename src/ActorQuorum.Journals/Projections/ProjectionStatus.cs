@@ -18,6 +18,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     private volatile ProjectionProblem? _failure;
     private string? _logged;
     private bool _wasLate;
+    private volatile bool _hasOlderReplica;
 
     /// <summary>One for each cluster.</summary>
     public IReadOnlyList<Registrar> Registrars { get; private set; } = [];
@@ -32,7 +33,8 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     /// <summary>Whether the lag exceeds its limit, apart from workers that are catching up.</summary>
     public bool IsLate => Vacancy > plan.MaxLag || crew.Workers.Any(worker => worker.Lag > plan.MaxLag && !worker.IsCatchingUp);
 
-    public bool MayWork => Halt is null && !HasOrder;
+    /// <summary>Beside an older replica, a registration must first show that the query is unchanged.</summary>
+    public bool MayWork => (!_hasOlderReplica || Registrations.Any()) && Halt is null && !HasOrder;
 
     /// <summary>The problem that the other processes and the operator learn from this one.</summary>
     public ProjectionProblem? OwnProblem => Halt
@@ -57,9 +59,13 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
             var text = Registrations.Select(plan.Remedies.FindHalt).FirstOrDefault(halt => halt is not null);
             if (!HasOrder && _reading?.Folder is { Source: { } source } folder && source.RaftId != folder.RaftId)
                 text = source.RaftId == 0 ? plan.Remedies.SharedName : plan.Remedies.Restored;
-            return text is null ? null : new(text) { NeedsDecision = true };
+            return text is null ? OtherQuery : new(text) { NeedsDecision = true };
         }
     }
+
+    private ProjectionProblem? OtherQuery => _hasOlderReplica && Registrations.Any(stored => stored.Exists && stored.Slot.Tag != plan.Tag)
+        ? new("A replica with a different query waits until no replica has an older ActorQuorum version. Finish or revert the deploy.")
+        : null;
 
     /// <summary>A second store under one name goes on, because version 0.11 has allowed that.</summary>
     private ProjectionProblem? OtherStore =>
@@ -99,6 +105,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         while (Registrars.Count < clusters) Registrars = [.. Registrars, new(plan, Registrars.Count)];
         var claimed = folder.Claims.SelectMany(claim => claim.Slices).Sum(slices => slices.Last - slices.First + 1);
         var isVacant = claimed < SliceRange.Count && folder.HasOnlyClaims;
+        _hasOlderReplica = folder.HasOlderReplica;
         _reading = new(folder, isVacant ? _reading?.VacantSince ?? Scheduler.Time.GetTimestamp() : null);
     }
 

@@ -55,19 +55,22 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             {
                 _batch = [];
                 _registrations.Clear();
+                await _batches.Running.ReportDroppedAsync(abort).AnyContext();
                 await WorkAsync(stop, abort).AnyContext();
             }
 #pragma warning disable CA1031 // The handler can throw anything.
             catch (Exception e)
 #pragma warning restore CA1031
             {
-                if (stop.IsCancellationRequested) return;
+                if (stop.IsCancellationRequested) break;
                 Interlocked.CompareExchange(ref _behindSince, Scheduler.UtcNow.Ticks, 0);
                 if (e is not WorkerReplacedException) Report(e);
             }
 
             await _pauses.PauseAsync(stop).AnyContext();
         }
+
+        await _batches.Running.ReportDroppedAsync(abort).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private static string Describe(FoundEvent found) =>

@@ -91,7 +91,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
     /// <summary>While the replicas of a rolling deploy have different queries, the slot retains all deleted events.</summary>
     private Registration FollowQuery(Registration stored, ProjectionFolder folder)
     {
-        if (folder.Claims.Exists(claim => claim.QueryId.Length == 0)) return stored;
+        if (folder.HasOlderReplica) return stored;
         var isMixed = folder.Claims.Exists(claim => claim.QueryId != plan.QueryId);
         if (!isMixed && stored.Slot.Tag == plan.Tag) return stored;
         return stored with { Slot = stored.Slot with { Tag = isMixed ? null : plan.Tag }, Defects = stored.Defects | Defects.ChangedQuery };

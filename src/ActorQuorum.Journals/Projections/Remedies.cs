@@ -50,7 +50,7 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         if (clusters.Any(stored => stored.HasGap)) found.Add(Gap);
         if (clusters.Any(stored => stored.Defects.HasFlag(Defects.ChangedQuery))) found.Add(ChangedQuery);
         if (clusters.Any(stored => stored.Defects.HasFlag(Defects.MissedErasedEvents))) found.Add(MissedErasedEvents);
-        return found.Count == 0 ? null : string.Join(' ', found);
+        return found.Count == 0 ? null : $"{string.Join(' ', found)} After a --stop, the first --continue only resumes it.";
     }
 
     /// <summary>Returns null if the projection may work, once it has carried out its order. All replicas get the same result.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 
@@ -46,11 +47,16 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
         var source = folder.Source ?? new(plan.Journal.Keys.Prefix, folder.RaftId, Order: 0);
         if (source.RaftId == folder.RaftId && !await HasProgressSurvivedAsync(folder, stop).AnyContext())
         {
+            foreach (var part in plan.Journal.Current!.Parts) await Registration.ChangeAsync(part, plan.Name, MarkLoss, stop).AnyContext();
             if (!await folder.TrySetAsync(source.MoveTo(OffsetSource.RolledBack), position: null, stop).AnyContext()) return;
         }
 
         _reached.Clear();
         Volatile.Write(ref _resolvedAt, detectedAt);
+
+        // An import could repeat the lost events, unless the read model was rolled back together with them.
+        Registration MarkLoss(Registration stored) =>
+            plan.ContinuesAfterRestore && stored.RaftId == folder.RaftId ? stored : stored with { Begun = default };
     }
 
     private static List<(int Cluster, long Offset)> ReadOffsets(ProjectionFolder folder)
@@ -77,6 +83,10 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
             var reached = _reached.GetValueOrDefault(cluster);
             if (reached == 0) continue;
             if (!stored.Exists(next => next.Cluster == cluster && next.Offset >= reached)) return false;
+
+            // The event may have been deleted. Its offset is later in the same log, whereas a higher one may be from after the rollback.
+            var isSameCluster = (await Registration.ReadAsync(part, plan.Name, stop).AnyContext()).RaftId == folder.RaftId;
+            if (stored.Contains((cluster, reached)) && isSameCluster) continue;
             var queries = new JournalQueries(part.Unqueued, part.Keys, isLive: false);
             if (!await queries.HasEventAsync(reached, stop).AnyContext()) return false;
         }

@@ -1,5 +1,7 @@
+using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Projections;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Hosting;
 using Akka.Actor;
@@ -108,7 +110,7 @@ public sealed class ProjectionGuardTests : ProjectionRig
     });
 
     [Fact]
-    public void A_handler_that_reads_through_an_actor_sees_the_writes_of_earlier_events() => Run(() =>
+    public void A_read_by_an_actor_is_logged_but_does_not_repeat_a_batch() => Run(() =>
     {
         Write(Record("a", 1, count: 3));
         Start(async batch =>
@@ -118,7 +120,8 @@ public sealed class ProjectionGuardTests : ProjectionRig
                 batch.Transaction.Put($"v{found.SequenceNr}", $"{await reader.Ask<string>($"v{found.SequenceNr - 1}")}x");
         });
 
-        Read("v3").ShouldBe("xxx");
+        Batches.ShouldBe([3]);
+        Warnings.Count(warning => warning.Contains("set BatchSize to 1")).ShouldBe(1);
     });
 
     [Fact]
@@ -136,6 +139,43 @@ public sealed class ProjectionGuardTests : ProjectionRig
 
         Batches.ShouldBe([3]);
     });
+
+    [Fact]
+    public void A_startup_task_finds_the_earlier_projections_registered() => Run(() =>
+    {
+        List<int> counts = [];
+        StartTwo(_ => Task.CompletedTask, async (system, _) =>
+        {
+            counts.Add((await new ProjectionAdmin(PluginStore.Of(system).GetRouter(Keys.Prefix)).ListNamesAsync(default)).Count);
+            await Task.Delay(TimeSpan.FromSeconds(3.5), Scheduling.Scheduler.Time);
+        });
+
+        counts.ShouldBe([1, 2]);
+    });
+
+    [Fact]
+    public void Two_handlers_that_erase_do_not_block_each_other() => Run(() =>
+    {
+        List<ErasedId> erased = [];
+        StartTwo(
+            async batch => erased.Add(await new JournalAdmin(batch.Services.GetRequiredService<ActorSystem>()).EraseAsync("a")),
+            (_, _) => Task.CompletedTask);
+
+        Write(Record("a", 1, count: 1));
+        Cluster.RunFor(TimeSpan.FromSeconds(4));
+
+        Warnings.ShouldBeEmpty();
+        erased.Select(next => next.OvertakenProjections.Count).ShouldBe([0, 0]);
+    });
+
+    private void StartTwo(Func<ProjectionBatch, Task> handle, StartupTask afterEach)
+    {
+        var host = Cluster.StartHost("two", builder => builder.Services.AddAkka("a", (akka, services) => Application
+            .RecordWarnings(akka, Warnings).WithQuorum(services.GetRequiredService<QuorumStore>()).WithQuorumPersistence()
+            .WithQuorumProjection("p", ProjectionQuery.AllEvents, handle).AddStartup(afterEach)
+            .WithQuorumProjection("q", ProjectionQuery.AllEvents, handle).AddStartup(afterEach)));
+        Cluster.RunUntil(() => host.IsCompleted, "the host has started", withinSeconds: 15);
+    }
 
     private ErasedId Erase(string id) => Cluster.Run(program => new IdEraser(Route(program), id).EraseAsync(waitsForFiles: false, default));
 

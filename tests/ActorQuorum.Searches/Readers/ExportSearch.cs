@@ -3,6 +3,7 @@ using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Platform;
 using ActorQuorum.Searches.Lives;
+using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches.Readers;
@@ -23,6 +24,36 @@ internal sealed class ExportSearch(Random random)
 
     [SearchKind("exports", seeds: 2)]
     public static void Run(ulong seed) => JournalSite.Run(seed, rounds: 80, random => new ExportSearch(random).RunAsync());
+
+    [SearchKind("exportchecks", seeds: 1)]
+    public static void Compare(ulong seed) => JournalSite.Run(seed, rounds: 60, random => new ExportSearch(random).CompareAsync());
+
+    /// <summary>The check before a repair finds each line that a file lacks, and a write during the check itself.</summary>
+    private async Task CompareAsync()
+    {
+        _site.Upgrade(FeatureLevel.Current);
+        await WriteAsync();
+        for (var count = random.Next(4); count > 0; count--) await ActAsync(WriteAsync, SaveAsync, TrimAsync);
+        var (file, _) = await ExportAsync();
+        var requests = 0;
+        (await FindAsync([.. file, new ExportedLoss(_id, "")], async () => requests++)).ShouldBeNull();
+        foreach (var item in file)
+        {
+            var missing = await FindAsync(file.Where(other => !ReferenceEquals(other, item)));
+            (missing is null).ShouldBe(item is ExportedRecord { Deleted.SequenceNr: 0 }, $"found '{missing}' without {item}");
+        }
+
+        (await FindAsync(file, () => --requests == 0 ? WriteAsync() : Task.CompletedTask)).ShouldBe("the newest changes");
+        var part = (await _site.Connect().Journal.RequireAllAsync(default)).Parts[0];
+        await part.TryChangeAsync(new IdErasure(KeyName.Of(_id), IsForOwner: true), default);
+        (await FindAsync([])).ShouldBeNull("an interrupted erasure must be repeatable");
+
+        Task<string?> FindAsync(IEnumerable<ExportItem> lines, Func<Task>? beforeRequest = null)
+        {
+            var process = _site.Connect(beforeRequest);
+            return ExportComparison.FindMissingAsync(process.Journal, process.Snapshots, _id, lines, default);
+        }
+    }
 
     private async Task RunAsync()
     {

@@ -85,9 +85,9 @@ internal sealed class ModelJournal
         Events.RemoveAll(next => next.Id == last.Id && next.Number <= last.Number);
     }
 
-    public async Task EraseAsync(string id)
+    public async Task EraseAsync(string id, JournalRouter? router = null)
     {
-        await new IdEraser(_writer, id).EraseAsync(waitsForFiles: false, default);
+        await new IdEraser(router ?? _writer, id).EraseAsync(waitsForFiles: false, default);
         Events.RemoveAll(next => next.Id == id);
         _heads.Remove(id);
         _losses++;

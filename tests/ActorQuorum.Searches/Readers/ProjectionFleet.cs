@@ -1,5 +1,6 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Searches;
@@ -39,9 +40,9 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
 
     private string Health => $"{journal.Clusters.Count} clusters: {string.Join(" | ", Members.Select(next => next.Status.Problem?.Text))}";
 
-    public async Task JoinAsync()
+    public async Task JoinAsync(JournalRouter? router = null)
     {
-        var plan = new ProjectionPlan(Name, journal.Connect(), store, Tag, HandleAsync)
+        var plan = new ProjectionPlan(Name, router ?? journal.Connect(), store, Tag, HandleAsync)
         {
             BatchSize = BatchSize, MaxLag = TimeSpan.FromSeconds(MaxLagSeconds), MaxBackoff = TimeSpan.FromSeconds(1),
             ContinuesAfterRestore = ContinuesAfterRestore, Failed = Log.Add,

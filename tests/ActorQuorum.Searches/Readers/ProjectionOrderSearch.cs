@@ -1,4 +1,5 @@
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Projections;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Searches;
 using static ActorQuorum.Searches.Readers.VirtualTime;
@@ -22,7 +23,7 @@ internal sealed class ProjectionOrderSearch(Random random, QuorumStore store, Mo
         Func<Task>[] episodes =
         [
             PauseAsync, OvertakeAsync, RestoreOffsetsAsync, RestoreJournalAsync, DamageAsync, RetagAsync, ShareNameAsync, ImportAsync,
-            EraseSlowAsync, EraseInHandlerAsync,
+            EraseSlowAsync, EraseInHandlerAsync, EraseForHandlerAsync, RevertCanaryAsync,
         ];
         random.Shuffle(episodes);
         await _fleet.JoinAsync();
@@ -159,6 +160,60 @@ internal sealed class ProjectionOrderSearch(Random random, QuorumStore store, Mo
         await _fleet.WriteAsync(tag: "t");
         await PassAsync(3);
         (await _fleet.Admin.DescribeAsync(Name, default)).Next.ShouldBeNull("a projection with a changed query must progress");
+        Remedies.DescribeQuery((await _fleet.Admin.ReadAsync(Name, default))[0].Slot.Tag).ShouldContain(_fleet.Tag is null ? "all" : "'t'");
+        await _fleet.Admin.StopAsync(Name, default);
+        await ContinueAsync();
+        await _fleet.CheckProblemAsync("the first --continue only resumes it", needsDecision: true);
+        await _fleet.RebuildAsync();
+    }
+
+    /// <summary>An older replica would drop the record of a changed query, so the canary must not move any offset.</summary>
+    private async Task RevertCanaryAsync()
+    {
+        await _fleet.LeaveAllAsync();
+        var tag = _fleet.Tag;
+        List<ModelEvent> waiting = [.. await _fleet.WriteAsync(journal.Ids[0], "u"), .. await _fleet.WriteAsync(journal.Ids[0], "t")];
+        await store.PutAsync($"{Folder}running/~old", "\n");
+        _fleet.Tag = tag is null ? "t" : null;
+        var joining = _fleet.JoinAsync();
+        await PassAsync(2);
+        await store.PutAsync($"{Folder}running/~old", "");
+        await joining;
+        await _fleet.CheckViewAsync(waiting);
+        await _fleet.CheckProblemAsync("Finish or revert the deploy");
+        await _fleet.LeaveAllAsync();
+        await store.DeleteAsync($"{Folder}running/~old");
+        _fleet.Tag = tag;
+        await _fleet.JoinAsync();
+    }
+
+    /// <summary>A handler awaits an erasure that runs outside its context, as in an actor. Only a failed batch is a defect.</summary>
+    private async Task EraseForHandlerAsync()
+    {
+        await _fleet.LeaveAllAsync();
+        var router = journal.Connect();
+        await _fleet.JoinAsync(router);
+        await _fleet.CheckHealthyAsync();
+        foreach (var fails in new[] { false, true })
+        {
+            var written = new TaskCompletionSource<ModelEvent>();
+            var erased = new TaskCompletionSource();
+            _fleet.OnEvent = async (found, _, _) =>
+            {
+                if (found.Event.Manifest != (await written.Task).Name) return;
+                await erased.Task;
+                if (fails) throw new IOException("no");
+            };
+            var last = (await _fleet.WriteAsync(tag: "t"))[^1];
+            written.SetResult(last);
+            await PassAsync(2);
+            RunningBatch.FindBlocked(router, Name).Single().TryMarkErased(router.Current!.Parts[0], last.Id, offset: 1).ShouldBeFalse();
+            var erasing = journal.EraseAsync(last.Id, router);
+            await WithinAsync(4, () => erasing.IsCompletedSuccessfully, () => "an erasure must not wait for a handler that awaits it");
+            erased.SetResult();
+            await (fails ? _fleet.CheckProblemAsync("erased before", needsDecision: true) : _fleet.CheckHealthyAsync());
+        }
+
         await _fleet.RebuildAsync();
     }
 

@@ -31,6 +31,76 @@ internal sealed class RegistrarSearch(Random random)
     [SearchKind("registrars", seeds: 2)]
     public static void Run(ulong seed) => JournalSite.Run(seed, rounds: 40, random => new RegistrarSearch(random).RunAsync());
 
+    [SearchKind("viewrestores", seeds: 1)]
+    public static void Restore(ulong seed) => JournalSite.Run(seed, rounds: 40, random => new RegistrarSearch(random).RestoreAsync());
+
+    /// <summary>A projection counts as running exactly while it has a replica. One that is new after a restore gets a warning.</summary>
+    private async Task RestoreAsync()
+    {
+        new Registrar(Plan, cluster: 0).Age.ShouldBe(TimeSpan.MaxValue);
+        if (random.OneIn(2)) await Store.PutAsync($"{Folder}source", random.Pick("other 1 0", "other x 0", "corrupt"));
+        await PollAsync();
+        await WriteAsync();
+        var path = (await OpenAsync()).Path;
+        var hasReplica = random.OneIn(2);
+        if (hasReplica) await Store.PutAsync($"{path}processes/own", "1");
+        await (await OpenAsync()).TryClaimAsync(new("own", [], ""), lease: 0, default);
+        await CheckAsync(awaitsDecision: false);
+        _site.Restore("first", _site["first"].SaveBackup());
+        await PollAsync();
+        await CheckAsync(awaitsDecision: true);
+        await Admin.OrderAsync(Name, null, default);
+        await CheckAsync(awaitsDecision: false);
+        await PollAsync();
+
+        // An order also repairs a deleted source.
+        await Store.DeleteAsync($"{path}source");
+        await CheckAsync(awaitsDecision: true, isFound: path != Folder);
+        await Admin.OrderAsync(Name, JournalPosition.Start, default);
+        var registrar = new Registrar(Plan, cluster: 0);
+        registrar.Poll(await ProjectionFolder.ReadAsync(Store, path, default), reports: true, default);
+        await registrar.Round;
+        registrar.Latest!.HasOrder.ShouldBeFalse();
+        await CheckAsync(awaitsDecision: false);
+
+        await WriteAsync();
+        List<ProjectionProblem> log = [];
+        var added = Plan with { Name = "added", ContinuesAfterRestore = random.OneIn(2), Failed = random.OneIn(3) ? null : log.Add };
+        await ProjectionFolder.OpenAsync(added, default);
+        log.Count.ShouldBe(added is { ContinuesAfterRestore: false, Failed: not null } ? 1 : 0);
+
+        async Task CheckAsync(bool awaitsDecision, bool isFound = true)
+        {
+            var progress = await ProjectionProgress.ReadAsync(Plan.Journal, (await Admin.ReadAsync(Name, default))[0], default);
+            (progress.IsRunning, progress.AwaitsDecision).ShouldBe((hasReplica && isFound, awaitsDecision));
+        }
+    }
+
+    [SearchKind("viewguards", seeds: 1)]
+    public static void Guard(ulong seed) => JournalSite.Run(seed, rounds: 80, random => new RegistrarSearch(random).GuardAsync());
+
+    /// <summary>After a rollback, a missing event counts as deleted only if its own cluster stores exactly its offset.</summary>
+    private async Task GuardAsync()
+    {
+        JournalPosition[] ends = [await WriteAsync(), await WriteAsync(), await WriteAsync()];
+        var (isSameCluster, isMissing, stored) = (random.OneIn(2), random.OneIn(2), random.Next(ends.Length));
+        if (isMissing) await new IdDeleter(Plan.Journal, _id, actor: null).DeleteAsync(random.Next(2, 4), mayExceed: null, default);
+        await Admin.OrderAsync(Name, null, default);
+        var plan = Plan with { Store = isSameCluster ? Store : _site.Open("offsets"), ContinuesAfterRestore = random.OneIn(2) };
+        await plan.Store.PutAsync($"{Folder}offsets/0000", $"{ends[stored]}");
+        var folder = await ProjectionFolder.ReadAsync(plan.Store, Folder, default);
+        var guard = new RollbackGuard(plan);
+        await guard.HandleAsync(SliceRange.All, [new(ends[1].GetOffset(0), _id, ListActor.ToEvent(2, 0, "writer"))], new(), default);
+
+        await guard.ResolveAsync(folder, default);
+
+        var isLost = stored == 0 || (isMissing && !(isSameCluster && stored == 1));
+        var drawn = $"{new { isSameCluster, isMissing, stored, plan.ContinuesAfterRestore }}";
+        ((await folder.ReadAgainAsync(default)).Source?.RaftId == OffsetSource.RolledBack).ShouldBe(isLost, drawn);
+        var mayRepeat = isLost && !(isSameCluster && plan.ContinuesAfterRestore);
+        (await Admin.StopForImportAsync([(_id, null)], default)).Count.ShouldBe(mayRepeat ? 1 : 0, drawn);
+    }
+
     private async Task RunAsync()
     {
         await WriteAsync();

@@ -86,13 +86,18 @@ internal sealed class RegistrationStateSearch(Random random)
 
     private async Task JudgeAsync()
     {
+        var hasOlderReplica = random.OneIn(2);
+        if (!hasOlderReplica) await Plan.Store.PutAsync($"{Folder}running/own", $"0-1023 query={Plan.QueryId}\n");
         var before = _site.Revisions;
         await PollAsync(reports: false);
         _site.Revisions.ShouldBe(before);
         var isRestored = _drawn.HasOrder ? _drawn.OrderedIn != Own : _source != Own;
         var isHalted = _drawn.Halt != Halt.None || isRestored;
-        var isLogged = isHalted || _drawn.HasGap || _drawn.Defects != Defects.None || _drawn.OffsetsIn == Foreign;
-        Status.MayWork.ShouldBe(!isHalted && !_drawn.HasOrder);
+        var namesCommand = isHalted || _drawn.HasGap || _drawn.Defects != Defects.None || _drawn.OffsetsIn == Foreign;
+        var awaitsDeploy = !isHalted && hasOlderReplica && _drawn.Slot.Tag != Plan.Tag;
+        var isLogged = namesCommand || awaitsDeploy;
+        Names("different query").ShouldBe(awaitsDeploy);
+        Status.MayWork.ShouldBe(!isHalted && !awaitsDeploy && !_drawn.HasOrder);
         (Status.Problem is not null).ShouldBe(isLogged || _drawn.HasOrder);
         Names("another store").ShouldBe(_drawn.OffsetsIn == Foreign);
         Names("lacks deleted events").ShouldBe(_drawn.HasGap);
@@ -100,7 +105,7 @@ internal sealed class RegistrationStateSearch(Random random)
         Names("query has changed").ShouldBe(_drawn.Defects.HasFlag(Defects.ChangedQuery));
         Names("erased before").ShouldBe(_drawn.Defects.HasFlag(Defects.MissedErasedEvents));
         Names("Another journal").ShouldBe(_source == 0 && !_drawn.HasOrder);
-        Names("projections p --key-prefix j").ShouldBe(isLogged);
+        Names("projections p --key-prefix j").ShouldBe(namesCommand);
         (Status.OwnProblem?.NeedsDecision == true).ShouldBe(isHalted);
 
         for (var count = random.Next(1, 3); count > 0; count--) Status.OnSucceeded();

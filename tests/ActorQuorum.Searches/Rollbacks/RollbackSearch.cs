@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Locks;
@@ -44,6 +45,27 @@ internal sealed class RollbackSearch(SimulatedCluster cluster, RollbackSearch.Sc
     {
         var nodes = seed % 5 == 0 ? 1 : seed % 7 == 0 ? 5 : 3;
         new RollbackSearch(new(nodes, seed), (Scenario)(seed % 6)).Run();
+    }
+
+    /// <summary>The last handled event is deleted. The projection stops only if the backup is older than that event.</summary>
+    [SearchKind("viewrollbacks", 8)]
+    public static void RunWithDelete(ulong seed) => new RollbackSearch(new(1, seed), Scenario.AllFromFiles).RunWithDelete();
+
+    private void RunWithDelete()
+    {
+        cluster.RunUntilLeader();
+        _observers = new(cluster, _continuesAfterRestore);
+        cluster.RunFor(TimeSpan.FromSeconds(2));
+        WriteAndAwaitReaders();
+        cluster.Run(program => new IdDeleter(Observers.OpenJournal(program), Observers.PersistenceId, null).DeleteAsync(1, null, default));
+        _backups.Add([cluster.Nodes[0].CopyDirectory()]);
+        for (var i = 0; i < LostRevisions; i++) cluster.Run(program => program.Store.PutAsync("other", ""));
+        cluster.RunFor(TimeSpan.FromSeconds(3));
+        if (_losesEvents) WriteAndAwaitReaders();
+        Apply(scenario);
+        cluster.RunFor(TimeSpan.FromSeconds(20));
+        Write();
+        CheckProjection();
     }
 
     private void Run()
@@ -202,6 +224,9 @@ internal sealed class RollbackSearch(SimulatedCluster cluster, RollbackSearch.Sc
         }
 
         cluster.RunUntil(() => _observers.ReadModel.Contains(_lastValue), "the projection handles the new event");
+        var stopped = cluster.Run(program =>
+            new ProjectionAdmin(Observers.OpenJournal(program)).StopForImportAsync([(Observers.PersistenceId, null)], default));
+        Check(stopped.Count == (mustStop ? 1 : 0), "ImportsRepeatNothing", $"expected a stop: {mustStop}, found {stopped.Count}");
     }
 
     private void Check(bool holds, string property, string detail)

@@ -32,6 +32,7 @@ internal sealed class HostedProjection(
     private static readonly TimeSpan s_outageCheckPeriod = TimeSpan.FromMilliseconds(100);
 
     private volatile ProjectionProcess? _process;
+    private TimeSpan _waited;
 
     /// <summary>A phase of its own gives the last batches their time, and leaves the timeouts of the other phases alone.</summary>
     public static string PhaseSettings { get; } = $$"""
@@ -68,13 +69,17 @@ internal sealed class HostedProjection(
         });
     }
 
-    public async Task WaitForRegistrationAsync(ActorSystem system)
+    /// <summary>All projections share one time limit, which the startup tasks between them do not use up.</summary>
+    public async Task WaitForRegistrationAsync(ActorSystem system, List<HostedProjection> all)
     {
         var process = _process!;
-        for (var waited = TimeSpan.Zero; waited < s_startPatience && !process.IsClusterDown; waited += s_outageCheckPeriod)
+        for (; all.Sum(next => next._waited.Ticks) < s_startPatience.Ticks && !process.IsClusterDown; _waited += s_outageCheckPeriod)
         {
             await process.Begun.WaitAsync(s_outageCheckPeriod, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (process.Begun.IsCompleted) return;
+
+            // Begun also waits for the lease of a crashed replica, which would leave no time for the next projection.
+            if (process.Status.Registrars is [_, ..] registrars && registrars.All(next => next.Latest is { Exists: true })) return;
         }
 
         Logging.GetLogger(system, MeterName).Warning(

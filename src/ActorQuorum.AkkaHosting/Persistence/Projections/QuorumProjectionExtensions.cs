@@ -50,9 +50,7 @@ public static class QuorumProjectionExtensions
             .AddStartup((system, _) =>
             {
                 projection.Start(system);
-
-                // Akka.Hosting runs startup tasks one after another, so only the last projection waits, for all of them.
-                return projection == all[^1] ? Task.WhenAll(all.Select(next => next.WaitForRegistrationAsync(system))) : Task.CompletedTask;
+                return projection.WaitForRegistrationAsync(system, all);
             });
     }
 }
