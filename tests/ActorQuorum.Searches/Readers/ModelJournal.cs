@@ -108,6 +108,9 @@ internal sealed class ModelJournal
         var view = await _writer.RequireAllAsync(default);
         var owner = view.Parts.IndexOf(view.GetOwner(KeyName.Of(id)));
         var backup = Clusters[owner].Rig.Restore(++_restores);
+
+        // The fixture's clock stands still, but a real restore takes time, so that its offsets follow the lost ones.
+        backup.Now += TimeSpan.FromMinutes(1);
         backup.Disk.Apply(SkipCommand.Encode(new(Target: (long)_restores << 20, Fallback: 2)));
         var heads = _heads.ToDictionary();
         var lost = await WriteAsync(id, "t");
