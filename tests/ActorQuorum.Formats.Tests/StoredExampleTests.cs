@@ -33,12 +33,25 @@ public sealed class StoredExampleTests
         using var example = new Example(name);
         await using var nodes = new ExampleNodes(example);
 
+        // The files stand for a directory that is upgraded in place, so the node must not notice that they are a copy.
+        Array.ForEach(Directory.GetFiles(example.Root, "origin", SearchOption.AllDirectories), File.Delete);
         await nodes.StartAsync(example.Nodes);
 
         await nodes.ShouldAnswerAsync(example.Answers);
         var deletion = await nodes[example.Nodes[0]].CallAsync("kv/deleterange", new { key = Workload.Utf8("app/counter") });
         Gateway.Number(deletion["deleted"]).ShouldBe(1);
         $"revision {Gateway.Number(deletion["header"]!["revision"]) - 1}".ShouldBe(example["history"][0]);
+    }
+
+    [Fact]
+    public async Task A_copied_directory_opens_whole_and_skips_revisions()
+    {
+        using var example = new Example("0.12.0-projection/projection");
+        await using var nodes = new ExampleNodes(example);
+
+        await nodes.StartAsync("n1");
+
+        await nodes.ShouldContinueAsync("n1");
     }
 
     [Theory]

@@ -11,5 +11,6 @@ internal interface IRollbackFence
     long GetNextTerm(long currentTerm);
 
     /// <summary>Returns the command that makes the state machine skip revisions.</summary>
-    ReadOnlyMemory<byte> CreateSkipCommand();
+    /// <param name="mayBeMove">Whether the members run on copies, which may be complete, instead of a restored snapshot.</param>
+    ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove);
 }

@@ -31,7 +31,7 @@ internal sealed partial class RaftCore
         var fence = FindRollbackFence();
         if (_memberships.LatestIndex == 0) AppendConfiguration(_memberships.Latest);
         else if (fence is null) AppendOwn(EntryKind.Noop, ReadOnlyMemory<byte>.Empty);
-        if (fence is not null) AppendOwn(EntryKind.Command, fence.CreateSkipCommand());
+        if (fence is not null) AppendOwn(EntryKind.Command, fence.CreateSkipCommand(mayBeMove: !IsFreshlyRestored));
     }
 
     private void LeaveLeadership()

@@ -49,6 +49,9 @@ internal sealed partial class RaftCore
     public bool NeedsNewDirectory =>
         Role == Role.Follower && HasActiveLeader && _leaderLastHeard - _outdatedSince >= _options.ElectionTimeout * ReplacementTimeouts;
 
+    /// <summary>The first entry after a restored snapshot is the configuration, and the second one skips revisions.</summary>
+    private bool IsFreshlyRestored => _options.IsSeededFromBackup && _log.LastIndex <= _seedIndex + 1;
+
     private bool IsIgnoredByLeader => KnownIncarnation > _options.Incarnation && Role == Role.Follower && HasActiveLeader;
 
     private bool IsDiskHung => _persistSequence > _durableSequence && _now - _diskLastHeard >= _options.ElectionTimeout * HungDiskTimeouts;
@@ -72,9 +75,7 @@ internal sealed partial class RaftCore
     /// </summary>
     private IRollbackFence? FindRollbackFence()
     {
-        // The first entry after the backup is the configuration, and the second one is the skip.
-        var isFreshlyRestored = _options.IsSeededFromBackup && _log.LastIndex <= _seedIndex + 1;
-        var mayLackEntries = isFreshlyRestored || _memberships.Latest.IsQuorum(id => !HasGranted(id) || RunsOnCopy(id));
+        var mayLackEntries = IsFreshlyRestored || _memberships.Latest.IsQuorum(id => !HasGranted(id) || RunsOnCopy(id));
         return mayLackEntries ? _options.RollbackFence : null;
     }
 

@@ -38,11 +38,12 @@ internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollba
         return currentTerm - clockTerm < TermsWithoutClock ? Math.Max(clockTerm, currentTerm + 1) : currentTerm + TermsWithoutClock;
     }
 
-    public ReadOnlyMemory<byte> CreateSkipCommand()
+    public ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove)
     {
         logger.LogInformation(
             "The cluster skips revisions so that fencing tokens keep rising, because its data directories were copied or restored");
         var skip = new FreshNumbers(time.GetUtcNow()).Revision;
-        return SkipCommand.Encode(skip.Target > 0 ? skip with { Fallback = RevisionsAheadOfClock } : skip);
+        if (skip.Target > 0) skip = skip with { Fallback = RevisionsAheadOfClock };
+        return SkipCommand.Encode(mayBeMove ? skip.MarkAsMove() : skip);
     }
 }

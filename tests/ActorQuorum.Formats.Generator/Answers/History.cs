@@ -25,7 +25,8 @@ internal static class History
         {
             if (await ReadKeysAsync(node, revision) is not { } keys)
             {
-                var next = await FindNextReadableAsync(node, revision);
+                // After a move, a watch from the first skipped revision is not cancelled.
+                var next = await FindNextReadableAsync(node, await ReadKeysAsync(node, revision + 1) is null ? revision + 1 : revision);
                 if (revision == oldest) oldest = next;
                 else lines.Add($"{SkippedPrefix}{revision} to {next - 1}");
                 revision = next - 1;

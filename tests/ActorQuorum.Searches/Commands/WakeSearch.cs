@@ -115,15 +115,13 @@ internal sealed class WakeSearch(Random random, bool hasIndexFiles, bool keepsHi
             && !(next.IsPut ? options.SkipsPuts : options.SkipsDeletes));
     }
 
-    private bool HasSeenSkipped(Watcher watcher) => _skipped.Contains(watcher.From) && _skipped.Contains(watcher.From - 1);
-
     private void Read(Watcher watcher)
     {
         var watch = watcher.Watch;
         var limits = random.Pick<WatchLimits>(new(1, 1000), new(1000, 1), new(1000, 1000), new(1, 1000, MaxListed: 2));
         List<KeyVersion> changes = [];
         var state = watch.TryReadAtOnce(changes, limits) ?? watch.Read(changes, limits.MaxChanges, limits.MaxBytes, limits.MaxListed);
-        var mustEnd = watcher.IsLate || HasSeenSkipped(watcher);
+        var mustEnd = watcher.IsLate || _skipped.Contains(watcher.From);
         var mayEnd = !keepsHistory && watcher.Held == long.MaxValue && watcher.Next < Store.Compacted;
         if (mustEnd || (mayEnd && state == WatchState.Compacted))
         {
@@ -162,7 +160,7 @@ internal sealed class WakeSearch(Random random, bool hasIndexFiles, bool keepsHi
         while (_turns.TryDequeue(out var turn)) turn();
         foreach (var watcher in _watchers.Where(watcher => watcher.IsAsleep))
         {
-            (FindUnread(watcher).Count, HasSeenSkipped(watcher)).ShouldBe((0, false));
+            (FindUnread(watcher).Count, _skipped.Contains(watcher.From)).ShouldBe((0, false));
             watcher.Next = Math.Max(watcher.Next, Store.Revision + 1);
         }
     }

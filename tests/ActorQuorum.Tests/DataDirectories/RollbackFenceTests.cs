@@ -21,6 +21,23 @@ public sealed class RollbackFenceTests
         fence.GetNextTerm(current).ShouldBe(expected);
     }
 
+    [Theory]
+    [InlineData(2021, false)]
+    [InlineData(2021, true)]
+    [InlineData(2001, false)]
+    [InlineData(2001, true)]
+    public void A_watch_from_the_first_skipped_revision_survives_only_a_move(int year, bool mayBeMove)
+    {
+        var fence = new RollbackFence(new FakeTimeProvider(new(year, 1, 1, 0, 0, 0, TimeSpan.Zero)), NullLogger.Instance);
+        var store = new KeyValueStore();
+        store.RaiseLevel(1, 2);
+
+        store.Apply(2, fence.CreateSkipCommand(mayBeMove));
+
+        store.Gaps.InvalidatesWatchFrom(2).ShouldBe(!mayBeMove);
+        store.Gaps.InvalidatesWatchFrom(3).ShouldBeTrue();
+    }
+
     [Fact]
     public void A_revision_that_is_ahead_of_the_clock_stays_within_minutes_of_it()
     {
@@ -28,8 +45,8 @@ public sealed class RollbackFenceTests
         var store = new KeyValueStore();
         store.RaiseLevel(1, 2);
 
-        store.Apply(2, fence.CreateSkipCommand());
-        store.Apply(3, fence.CreateSkipCommand());
+        store.Apply(2, fence.CreateSkipCommand(mayBeMove: false));
+        store.Apply(3, fence.CreateSkipCommand(mayBeMove: false));
 
         store.Revision.ShouldBe(1_609_460_200_000_000);
     }

@@ -54,9 +54,9 @@ public sealed class RevisionGapTests
     }
 
     [Theory]
-    [InlineData(6)]
+    [InlineData(5)]
     [InlineData(99)]
-    public void A_watch_that_resumes_after_a_skipped_revision_is_compacted(long from)
+    public void A_watch_from_a_skipped_revision_is_compacted(long from)
     {
         Skip(100);
         using var watch = Open(from);
@@ -66,7 +66,7 @@ public sealed class RevisionGapTests
     }
 
     [Theory]
-    [InlineData(6, false)]
+    [InlineData(5, false)]
     [InlineData(50, false)]
     [InlineData(50, true)]
     public void A_waiting_watch_is_compacted_when_its_revision_is_skipped(long from, bool isCompacted)
@@ -86,14 +86,13 @@ public sealed class RevisionGapTests
     [Fact]
     public void Other_watches_continue_across_the_gap()
     {
-        using Watch earlier = Open(3), fromNow = Open(0), caughtUp = Open(5);
+        using Watch earlier = Open(3), fromNow = Open(0);
         Skip(100);
         Put();
         using var later = Open(100);
 
         Read(earlier).ShouldBe([3, 4, 101]);
         Read(fromNow).ShouldBe([101]);
-        Read(caughtUp).ShouldBe([101]);
         Read(later).ShouldBe([101]);
     }
 

@@ -9,6 +9,8 @@ namespace ActorQuorum.StateMachine.History;
 internal readonly record struct RevisionGap(long Before, long After)
 {
     public long Length => After - Before - 1;
+
+    public bool MayBeMove => NumberSkip.HasMoveMark(After) || NumberSkip.HasMoveMark(After - Before);
 }
 
 /// <summary>The gaps in a store's revisions, oldest first (docs/reference/key-value-store.md, "Skipped revisions"). Immutable.</summary>
@@ -60,10 +62,18 @@ internal sealed class RevisionGaps
     public bool Contains(long revision) => RoundUp(revision) != revision;
 
     /// <summary>
-    /// Whether a watch from this revision resumes after a skipped one. A watch from the first revision of a gap does not, because its
-    /// client has seen only surviving changes.
+    /// Whether a watch from this revision must end. After a move, every watch that had caught up resumes at the first skipped revision,
+    /// and continues.
     /// </summary>
-    public bool InvalidatesWatchFrom(long revision) => Contains(revision) && Contains(revision - 1);
+    public bool InvalidatesWatchFrom(long revision)
+    {
+        foreach (var gap in All)
+        {
+            if (gap.Before + 1 == revision && gap.MayBeMove) return false;
+        }
+
+        return Contains(revision);
+    }
 
     /// <summary>Returns the first revision after the gap that contains <paramref name="revision"/>, or else the revision itself.</summary>
     public long RoundUp(long revision)

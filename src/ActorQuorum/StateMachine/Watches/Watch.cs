@@ -12,7 +12,7 @@ internal enum WatchState
     /// <summary>There may be more to read.</summary>
     Behind,
 
-    /// <summary>Unread changes have been compacted, or the watch resumes after a skipped revision. The watch cannot continue.</summary>
+    /// <summary>Unread changes have been compacted, or the watch begins at a skipped revision. The watch cannot continue.</summary>
     Compacted,
 
     /// <summary>The node has stopped, or the watch was closed.</summary>
