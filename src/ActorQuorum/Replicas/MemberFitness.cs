@@ -13,6 +13,9 @@ internal static class MemberFitness
         node.Reaches(member) && node.GetSupportedLevel(member) >= node.View.State.View.Level
         && !node.View.Problems.KindsOf(member).Any(kind => kind.MakesUnfit() || kind.GetSeverity() == Severity.NotReady);
 
+    public static bool IsPeerWithFreeSpace(this Replica node, MemberId member) =>
+        member != node.Self && node.IsFit(member) && !node.View.Problems.KindsOf(member).Contains(ProblemKind.DiskNearlyFull);
+
     public static IEnumerable<MemberId> GetVoters(this Replica node) =>
         node.View.Members.Where(member => !member.IsLearner).Select(member => member.Id);
 

@@ -85,6 +85,11 @@ public sealed class PressureRunTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
+    public void A_leader_whose_disk_other_files_fill_keeps_the_history_for_watches() =>
+        Should.NotThrow(new SickMinorityRun(new() { Seed = 50194 }).Execute);
+
+    [Fact]
     [Trait("Length", "long")]
     public void The_first_seeds_with_a_sick_minority_pass_and_reach_every_sickness()
     {

@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Views;
@@ -24,19 +25,27 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
     private TimeSpan _next;
     private (long Revision, TimeSpan SeenAt, int Keys) _journalChange;
 
+    /// <summary>
+    /// A leader whose disk other files have filled is about to transfer the leadership, so it must not discard the whole cluster's history.
+    /// </summary>
+    private long SurplusRevision =>
+        context.Node.Disk is { IsShared: true, IsNearReserve: true } && context.Node.GetVoters().Any(context.Node.IsPeerWithFreeSpace)
+            ? 0
+            : context.State.SurplusRevision;
+
     public void Tick()
     {
         if (context.Now < _next) return;
         _next = context.Now + s_period;
         var view = context.State.View;
-        Compact(Math.Max(_schedule.Find(context.Now, view.Revision, view.Compacted) ?? 0, context.State.SurplusRevision));
+        Compact(Math.Max(_schedule.Find(context.Now, view.Revision, view.Compacted) ?? 0, SurplusRevision));
         if (view.Level >= FeatureLevel.BoundedSteps) CompactPastLargeDelete(view);
         if (view.Level >= FeatureLevel.Appends) CompactJournals(view.Index.Journals, view.Keys.Live);
     }
 
     public void Handle(object message)
     {
-        if (message is StateApplied) Compact(context.State.SurplusRevision);
+        if (message is StateApplied) Compact(SurplusRevision);
     }
 
     /// <summary>

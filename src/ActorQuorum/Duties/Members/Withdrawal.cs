@@ -34,7 +34,7 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
 
         // Such a leader refuses events, and compacts the history early. As a follower, it harms nobody.
         _crampedSince = _node.Disk is { IsNearReserve: true } ? _crampedSince ?? context.Now : null;
-        if (context.Now - _crampedSince >= s_delay) HandOver(HasRoom);
+        if (context.Now - _crampedSince >= s_delay) HandOver(_node.IsPeerWithFreeSpace);
 
         var withdraws = isDue && (_node.HasFitQuorumWithout(_node.Self)
             || (problems.All.Any(problem => problem.Kind.MakesStale()) && _node.CanOthersServe()));
@@ -68,9 +68,6 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
                 ProblemKind.Withdrawn, $"{drained}, because it has the problem {cause.Kind.ToName()}.",
                 "Resolve that problem. The member then serves clients again automatically.");
     }
-
-    private bool HasRoom(MemberId member) =>
-        member != _node.Self && _node.IsFit(member) && !_node.View.Problems.KindsOf(member).Contains(ProblemKind.DiskNearlyFull);
 
     /// <summary>A leader accepts no write during an attempt, so the pause doubles after each.</summary>
     private void HandOver(Func<MemberId, bool> isBetter)
