@@ -32,6 +32,7 @@ internal sealed record Search(string Kind, string Name, Action Run)
     private static readonly (string Kind, ulong Seed)[] s_pastFailures =
     [
         ("exports", 9000), ("exports", 9006), ("exports", 9019), ("heldwrites", 9001), ("lives", 31006), ("lives", 31030), ("lives", 31051),
+        ("clusters", 2256124),
     ];
 
     /// <summary>Each kind of run, and the number of its seeds in the standard set.</summary>

@@ -5,7 +5,7 @@ namespace ActorQuorum.Scheduling;
 /// <summary>Tells a busy thread pool from a hung one, so that only a hung process gives up its locks and its leadership.</summary>
 /// <remarks>
 /// A queued probe cannot tell, because it waits in both. Nor can the number of completed items alone, because the runtime keeps injecting
-/// threads into a hung pool, and each completes a few items before it blocks too. So only the work of an established thread counts, which
+/// threads into a hung pool, and each completes a few items before it blocks too, so only the work of an established thread counts, which
 /// shows in either of two ways:
 /// <list type="bullet">
 /// <item>Items complete although no thread was injected recently.</item>

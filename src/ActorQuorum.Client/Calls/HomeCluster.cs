@@ -150,7 +150,7 @@ internal sealed class HomeCluster
         {
             if (stay.HasEnded) return;
 
-            // Whoever notices the end must already find the rollback in the next stay.
+            // Publish the next stay first, because callbacks of the ended stay read its RolledBackAt.
             var ended = Interlocked.Exchange(ref _ended, new());
             _stay = new(Task.Delay(s_settling, Scheduler.Time), _ended.Token) { RolledBackAt = Scheduler.Time.GetTimestamp() };
             _ = ended.SignalAsync();

@@ -6,7 +6,7 @@ namespace ActorQuorum.LiveSettings;
 internal static class MalformedJson
 {
     /// <summary>
-    /// Ordinary text can have brackets too, such as an IPv6 address or a template. So this looks for a quoted name with a colon, for a
+    /// Ordinary text can have brackets too, such as an IPv6 address or a template, so this looks for a quoted name with a colon, for a
     /// list of JSON values, and for an object whose quotes a shell has removed.
     /// </summary>
     private static readonly Regex s_meantAsJson = new(

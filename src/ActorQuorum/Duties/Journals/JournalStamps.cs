@@ -14,7 +14,11 @@ internal sealed class JournalStamps(DutyContext context, PersistenceQuota quota)
     /// <summary>A purge rewrites the files of all users. So users other than root can begin one only this often.</summary>
     private static readonly TimeSpan s_purgePause = TimeSpan.FromMinutes(5);
 
+    /// <summary>A waiting purge can be stamped again after each reply, so unlimited requests would multiply.</summary>
+    private static readonly TimeSpan s_askPause = TimeSpan.FromMilliseconds(10);
+
     private readonly Dictionary<MemberId, long> _purgedRevisions = [];
+    private TimeSpan _nextAsk;
 
     /// <summary>The last purge of such a user, with the revision that the store had then.</summary>
     private (TimeSpan BegunAt, long Revision)? _userPurge;
@@ -54,6 +58,8 @@ internal sealed class JournalStamps(DutyContext context, PersistenceQuota quota)
         var node = context.Node;
         _purgedRevisions[node.Self] = node.View.PurgedRevision;
         var unfinished = context.MemberIds.Where(member => _purgedRevisions.GetValueOrDefault(member) < purge.Revision).ToList();
+        if (context.Now < _nextAsk) return unfinished.ConvertAll(node.NameOf);
+        _nextAsk = context.Now + s_askPause;
         foreach (var member in unfinished.Where(member => member != node.Self && node.Peers.GetConnectionStatus(member).IsConnected))
             node.Peers.Send(member, new SummaryRequest(0));
         return unfinished.ConvertAll(node.NameOf);
