@@ -7,7 +7,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.TestKit.Hosting;
 
@@ -24,7 +23,6 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
             throw new InvalidOperationException("this program already has a host: start another program for each further host");
         process.IsService = true;
         var builder = Host.CreateApplicationBuilder(["--hostBuilder:reloadConfigOnChange=false"]);
-        TestQuorum.Announce("simulated:2379");
         register(builder);
         var files = builder.Configuration.Sources.OfType<FileConfigurationSource>().Select(source => source.FileProvider);
         process.Host.Resources.AddRange(files.Append(builder.Environment.ContentRootFileProvider).OfType<IDisposable>());
@@ -52,17 +50,11 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
         if (services.Any(service => service.ServiceType.FullName == "Microsoft.AspNetCore.Hosting.Server.IServer"))
             throw new NotSupportedException("Kestrel and other web servers cannot be simulated. Register the services without the server.");
         if (services.Any(service => service.ServiceType.IsAssignableTo(typeof(IQuorumNode))))
-            throw new NotSupportedException("AddActorQuorum starts a real node. Use AddQuorumClient to connect to the simulated nodes.");
-    }
-
-    /// <summary>The real timer for a handler's lifetime would keep the run in memory, and so hide its lost exceptions.</summary>
-    private static void KeepHttpHandlers(IServiceCollection services)
-    {
-        // The type is public, but this package does not depend on its library.
-        if (Type.GetType("Microsoft.Extensions.Http.HttpClientFactoryOptions, Microsoft.Extensions.Http") is not { } type) return;
-        Action<object> keep = options => type.GetProperty("HandlerLifetime")!.SetValue(options, Timeout.InfiniteTimeSpan);
-        var setup = Activator.CreateInstance(typeof(PostConfigureOptions<>).MakeGenericType(type), null, keep)!;
-        services.AddSingleton(typeof(IPostConfigureOptions<>).MakeGenericType(type), setup);
+        {
+            throw new NotSupportedException(
+                "AddActorQuorum starts a real node. Call it in Program.cs, outside the registrations that the test shares. "
+                + "The simulated host then provides QuorumStore and QuorumLocks from the simulated nodes.");
+        }
     }
 
     private void ReplaceRealParts(IServiceCollection services)
@@ -79,7 +71,7 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
             options.StartupTimeout = Timeout.InfiniteTimeSpan;
             options.ShutdownTimeout = Timeout.InfiniteTimeSpan;
         });
-        KeepHttpHandlers(services);
+        HostedHttpClients.Simulate(services, program.Time);
         HostedActors.Simulate(services, program.Process.Actors);
     }
 

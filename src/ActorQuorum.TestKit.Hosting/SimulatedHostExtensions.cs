@@ -9,8 +9,8 @@ public static class SimulatedHostExtensions
 {
     /// <summary>Starts a program that builds and runs a host. It counts as completed once the host has started.</summary>
     /// <remarks>
-    /// The client that <c>AddQuorumClient</c> registers connects to the simulated nodes and has a request timeout of one minute, whatever
-    /// its connection string says. A replica that registers for service discovery has the address <c>http://NAME</c>.
+    /// The client that <c>AddQuorumClient</c> registers connects to the simulated nodes, and keeps its other options, such as the request
+    /// timeout. A replica that registers for service discovery has the address <c>http://NAME</c>.
     /// </remarks>
     /// <param name="cluster">The cluster.</param>
     /// <param name="name">The program's name.</param>
@@ -33,6 +33,8 @@ public static class SimulatedHostExtensions
         ArgumentNullException.ThrowIfNull(program);
         SeededTest.RequireSynchronous(register);
         if (!program.Process.IsCurrent) throw new InvalidOperationException($"only the code of {program.Name} can start its host");
+
+        program.Process.Host.Statics?.Include(register);
 
         // As in production, the host has no synchronization context.
         return Task.Run(() => new SimulatedHost(program).StartAsync(register));

@@ -23,18 +23,14 @@ public static class QuorumClientHostingExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(connection);
         var configuration = builder.Configuration;
-        var replacement = TestQuorum.FindClient(configuration);
-        if (replacement is null && string.IsNullOrEmpty(ReadText(configuration)))
-        {
-            throw new ArgumentException(
-                $"The connection string '{connection}' is missing. Set ConnectionStrings:{connection} in appsettings.json, "
-                + $"or the environment variable ConnectionStrings__{connection}, for example to 127.0.0.1:2391.");
-        }
-
-        Add(builder.Services, replacement ?? Follow(() => Parse(configuration)), Parse);
+        Add(builder.Services, TestQuorum.Choose(() => Follow(() => Parse(configuration)), configuration), Parse);
         return builder;
 
-        QuorumClientOptions Parse(IConfiguration from) => QuorumClientOptions.Parse(ReadText(from) ?? "");
+        QuorumClientOptions Parse(IConfiguration from) => ReadText(from) is [_, ..] text
+            ? QuorumClientOptions.Parse(text)
+            : throw new ArgumentException(
+                $"The connection string '{connection}' is missing. Set ConnectionStrings:{connection} in appsettings.json, "
+                + $"or the environment variable ConnectionStrings__{connection}, for example to 127.0.0.1:2391.");
 
         string? ReadText(IConfiguration from) =>
             connection.AsSpan().ContainsAny(':', '=') ? connection : from.GetConnectionString(connection);
@@ -45,7 +41,7 @@ public static class QuorumClientHostingExtensions
     /// <param name="services">The service collection.</param>
     /// <param name="connectionString">See <see cref="QuorumClientOptions.Parse"/>.</param>
     public static IServiceCollection AddQuorumClient(this IServiceCollection services, string connectionString) =>
-        services.AddQuorumClient(TestQuorum.FindClient() ?? QuorumClientOptions.Parse(connectionString));
+        services.AddQuorumClient(TestQuorum.Choose(() => QuorumClientOptions.Parse(connectionString)));
 
     /// <inheritdoc cref="AddQuorumClient(IServiceCollection, QuorumClientOptions)"
     /// path="/*[not(self::param)]"/>
@@ -54,7 +50,7 @@ public static class QuorumClientHostingExtensions
     public static IServiceCollection AddQuorumClient(this IServiceCollection services, IConfigurationSection section)
     {
         ArgumentNullException.ThrowIfNull(section);
-        return Add(services, TestQuorum.FindClient() ?? Follow(() => Read(section)), from => Read(from.GetSection(section.Path)));
+        return Add(services, TestQuorum.Choose(() => Follow(() => Read(section))), from => Read(from.GetSection(section.Path)));
     }
 
     /// <summary>Adds <see cref="QuorumClient"/>, its <see cref="QuorumStore"/> and <see cref="QuorumLocks"/> as singletons.</summary>
@@ -64,7 +60,7 @@ public static class QuorumClientHostingExtensions
     /// <exception cref="ArgumentException">A setting is invalid.</exception>
     /// <exception cref="InvalidOperationException">A client was already added.</exception>
     public static IServiceCollection AddQuorumClient(this IServiceCollection services, QuorumClientOptions options) =>
-        Add(services, TestQuorum.FindClient() ?? options, read: null);
+        Add(services, TestQuorum.Choose(() => options), read: null);
 
     private static IServiceCollection Add(
         IServiceCollection services, QuorumClientOptions options, Func<IConfiguration, QuorumClientOptions>? read)

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Client;
+using ActorQuorum.Scheduling;
 using Microsoft.Extensions.Configuration;
 
 namespace ActorQuorum.GenericHost;
@@ -25,6 +26,23 @@ internal static class TestQuorum
     }
 
     public static QuorumClientOptions CreateClient(string address) => new() { Endpoints = [address], RequestTimeout = s_requestTimeout };
+
+    /// <summary>Returns the settings of a host's client: those of a test's in-memory node, or else the application's own.</summary>
+    /// <remarks>The simulator replaces the addresses later, so a simulated host also starts without a usable connection string.</remarks>
+    public static QuorumClientOptions Choose(Func<QuorumClientOptions> read, IConfiguration? configuration = null)
+    {
+        if (SchedulingContext.Ambient is not { } simulator || simulator is not IClientNetwork) return FindClient(configuration) ?? read();
+        try
+        {
+            if (read() is { Endpoints.Count: > 0 } configured) return configured;
+        }
+        catch (ArgumentException error)
+        {
+            simulator.Note($"uses the default client options: {error.Message}");
+        }
+
+        return new() { Endpoints = ["simulated:2379"] };
+    }
 
     public static QuorumClientOptions? FindClient(IConfiguration? configuration = null) =>
         (configuration?[Setting] ?? s_address.Value?.Value) is { } address ? CreateClient(address) : null;

@@ -126,6 +126,11 @@ public sealed partial class SimulatedCluster
         if (duration.TotalDays is < 0 or > 365) throw new ArgumentOutOfRangeException(name, duration, "Use a time from zero to 365 days.");
     }
 
+    private void OnProcessorFailed(string name, Exception error)
+    {
+        if (_userHost is { IsStrict: true } host) host.OnSupervised(error, $"the processor '{name}'", isOfUser: true);
+    }
+
     private void BeginFault(SimulatedProgram program, string fault, string detail = "")
     {
         ArgumentNullException.ThrowIfNull(program);

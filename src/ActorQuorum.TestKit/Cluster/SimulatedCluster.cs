@@ -70,6 +70,7 @@ public sealed partial class SimulatedCluster
             {
                 RepairRequested = Repair,
                 InstalledRelease = release,
+                ProcessorFailed = OnProcessorFailed,
             };
             build?.Invoke(node.Builder);
             return node;

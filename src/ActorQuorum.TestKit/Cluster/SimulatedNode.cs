@@ -138,6 +138,9 @@ public sealed partial class SimulatedNode
     /// <summary>Configures the node's processors. A change takes effect at the next start.</summary>
     internal QuorumBuilder Builder { get; set; } = new();
 
+    /// <summary>Called with the processor's name when a handler throws on this node, unless that is only a comparison run.</summary>
+    internal Action<string, Exception>? ProcessorFailed { get; init; }
+
     /// <summary>The release that the node runs from its next start.</summary>
     internal CommandSet InstalledRelease { get; set; } = CommandSet.Current;
 
@@ -234,7 +237,7 @@ public sealed partial class SimulatedNode
     private void StartProcess()
     {
         var process = new SimulatedProcess(_simulation, Number, Machine.RestartClock(), () => MaxTurnDelay);
-        var store = new KeyValueStore(processors: Builder.ToProcessors(Name, _logger))
+        var store = new KeyValueStore(processors: Builder.ToProcessors(Name, _logger, ProcessorFailed))
         {
             Limits =
             {

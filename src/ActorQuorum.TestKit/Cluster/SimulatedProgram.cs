@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Cluster.UserCode;
 using ActorQuorum.TestKit.Processes;
+using Akka.Actor.Internal;
 
 namespace ActorQuorum.TestKit.Cluster;
 
@@ -23,6 +24,7 @@ public sealed partial class SimulatedProgram
             throw new ArgumentException($"'{name}' is not a valid program name: use up to 64 letters, digits and dashes", nameof(name));
         _host = host;
         _main = main;
+        if (main is not null) host.Statics?.Include(main);
         Name = name;
         Link = new(host.Cluster.Simulation, host.Random);
         Start();
@@ -104,7 +106,15 @@ public sealed partial class SimulatedProgram
 
         // The outer task keeps an exception that the work throws before it returns its own task.
         Task<TTask>? started = null;
-        _process.Start(() => started = StartAsync());
+
+        // This code belongs to the test, so a TestActor stays its implicit sender until its first await.
+        var testActor = InternalCurrentActorCellKeeper.Current;
+        _process.Start(() =>
+        {
+            InternalCurrentActorCellKeeper.Current = testActor;
+            started = StartAsync();
+            InternalCurrentActorCellKeeper.Current = null;
+        });
         _host.Cluster.RunUntil(
             () => started is { IsCompletedSuccessfully: false } or { Result.IsCompleted: true },
             $"the code in the program '{Name}' ends", withinSeconds);

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.TestKit.Runtime;
 using Akka.Actor;
 using Akka.Dispatch;
+using Akka.Dispatch.SysMsg;
 using Akka.Util;
 
 namespace ActorQuorum.TestKit.Processes;
@@ -21,7 +22,7 @@ internal static class AkkaInternals
         var mailbox = system.Mailboxes.DeadLetterMailbox;
         try
         {
-            _ = (Actor(mailbox), IsSuspended(mailbox), IsClosed(mailbox));
+            _ = (Actor(mailbox), IsSuspended(mailbox), IsClosed(mailbox), SystemQueue(mailbox), Next(new Terminate()));
         }
         catch (MissingMemberException missing)
         {
@@ -49,6 +50,13 @@ internal static class AkkaInternals
         }
     }
 
+    /// <summary>Returns the exceptions that children have reported to a mailbox's actor, and that it has not handled yet.</summary>
+    public static IEnumerable<Exception> FindFailuresOfChildren(IRunnable work)
+    {
+        for (var message = work is Mailbox mailbox ? SystemQueue(mailbox) : null; message is not null; message = Next(message))
+            if (message is Failed { Cause: { } error }) yield return error;
+    }
+
     /// <summary>Returns the path of the actor that owns a mailbox, or null if the work item is not a mailbox.</summary>
     public static ActorPath? FindPath(IRunnable? work) => work is Mailbox mailbox ? Actor(mailbox)?.Self.Path : null;
 
@@ -62,6 +70,12 @@ internal static class AkkaInternals
 
     /// <summary>Whether the actor is suspended, waiting for its async handler or its supervisor.</summary>
     public static bool IsWaiting(Mailbox mailbox) => IsSuspended(mailbox) && !IsClosed(mailbox);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_systemQueueDoNotCallMeDirectly")]
+    private static extern ref SystemMessage? SystemQueue(Mailbox mailbox);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = nameof(Next))]
+    private static extern ref SystemMessage? Next(SystemMessage message);
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_Actor")]
     private static extern ActorCell? Actor(Mailbox mailbox);

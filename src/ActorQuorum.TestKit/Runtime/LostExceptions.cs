@@ -7,7 +7,7 @@ namespace ActorQuorum.TestKit.Runtime;
 internal sealed record Thrown(Exception Error, string Program, TimeSpan At, StrongBox<bool> HasCrashed);
 
 /// <summary>Finds the exceptions of a run that have ended in a task which nobody has awaited or inspected.</summary>
-/// <remarks>Only the garbage collector knows that. So this class must not refer to the run.</remarks>
+/// <remarks>The garbage collector reports such a task once it is unreachable, so this class must not refer to the run.</remarks>
 internal sealed class LostExceptions
 {
     private const int MaxKept = 10_000;
@@ -32,7 +32,9 @@ internal sealed class LostExceptions
     }
 
     /// <summary>A program that has crashed might still have awaited its tasks, so they do not count.</summary>
-    public Thrown? FindFirst(Func<Exception, bool>? tolerates = null)
+    /// <param name="tolerates">Selects the exceptions that the test expects.</param>
+    /// <param name="run">The finished run, which is searched for further tasks if something still keeps it in memory.</param>
+    public Thrown? FindFirst(Func<Exception, bool>? tolerates = null, WeakReference? run = null)
     {
         var suspects = _thrown.Values.Where(thrown => !thrown.HasCrashed.Value && new UserSite(new(thrown.Error)).HasUserCode).ToList();
         if (suspects.Count == 0) return null;
@@ -41,7 +43,9 @@ internal sealed class LostExceptions
         if (suspects.Find(thrown => EndsInStream(thrown.Error) && !IsAllowed(thrown.Error, tolerates)) is { } inStream) return inStream;
         GC.Collect();
         GC.WaitForPendingFinalizers();
-        return suspects.Find(thrown => s_unobserved.TryGetValue(thrown.Error, out _));
+        var kept = run?.Target is { } root ? UnobservedTasks.FindExceptions(root) : [];
+        return suspects.Find(thrown =>
+            (kept.Contains(thrown.Error) || s_unobserved.TryGetValue(thrown.Error, out _)) && tolerates?.Invoke(thrown.Error) != true);
     }
 
     /// <summary>Whether a supervisor may handle an exception: faults cause it in correct code too, or the user expects it.</summary>

@@ -1,18 +1,13 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Reflection;
 
 namespace ActorQuorum.TestKit.Runtime;
 
 /// <summary>Finds the user's code in a stack, and the libraries that it has called.</summary>
 internal sealed class UserSite
 {
-    private static readonly ConcurrentDictionary<Assembly, bool> s_areLibraries = [];
-    private static readonly string[] s_libraries = ["System", "Microsoft", "Akka", "ActorQuorum", "Grpc", "Google"];
-    private static readonly string[] s_assertions = ["xunit", "nunit", "MSTest", "Shouldly", "FluentAssertions"];
-
     private readonly List<string> _calledTypes = [];
-    private readonly List<StackFrame> _own = [];
+    private readonly List<StackFrame> _application = [];
+    private readonly List<StackFrame> _packages = [];
 
     public UserSite(StackTrace stack)
     {
@@ -22,13 +17,16 @@ internal sealed class UserSite
 
             // Below the simulator's loop is the test that drives it.
             if (type is { Namespace: "ActorQuorum.TestKit.Processes", Name: "Simulation" }) break;
-            if (!s_areLibraries.GetOrAdd(type.Assembly, IsLibrary)) _own.Add(frame);
-            else if (_own.Count == 0 && type.Assembly != typeof(object).Assembly && type.Assembly != typeof(UserSite).Assembly)
+            var origin = UserAssemblies.GetOrigin(type);
+            if (origin == AssemblyOrigin.Application) _application.Add(frame);
+            if (origin == AssemblyOrigin.Package) _packages.Add(frame);
+            if (_application.Count == 0 && type.Assembly != typeof(object).Assembly && type.Assembly != typeof(UserSite).Assembly)
                 _calledTypes.Add(type.FullName ?? type.Name);
         }
     }
 
-    public bool HasUserCode => _own.Count > 0;
+    /// <summary>Whether the stack has code of the application, or of a package that the application has chosen.</summary>
+    public bool HasUserCode => _application.Count + _packages.Count > 0;
 
     /// <summary>The innermost type of a library, apart from .NET's core. It is empty if the user's code has made the call itself.</summary>
     public string Caller => _calledTypes.FirstOrDefault("");
@@ -37,26 +35,21 @@ internal sealed class UserSite
 
     public static UserSite Here(bool withLines = true) => new(new(withLines));
 
+    /// <summary>Returns an exception's message. The message of a cancellation says nothing, so the user's line is added to it.</summary>
+    public static string Explain(Exception error) => error is OperationCanceledException
+        ? $"{error.Message} The {error.GetType().Name} was thrown {Of(error)}. Catch it where a lock can be lost or a timeout can expire."
+        : error.Message;
+
     /// <summary>Whether the call has passed a type of a library with this text in its name.</summary>
     public bool Passes(string type) => _calledTypes.Exists(called => called.Contains(type, StringComparison.Ordinal));
 
     public override string ToString()
     {
-        if (_own.Find(frame => frame.GetFileName() is not null) is { } known)
+        List<StackFrame> frames = [.. _application, .. _packages];
+        if (frames.Find(frame => frame.GetFileName() is not null) is { } known)
             return FormattableString.Invariant($"at {known.GetFileName()}:line {known.GetFileLineNumber()}");
-        return _own is [var first, ..] ? $"in {first.GetMethod()!.DeclaringType}.{first.GetMethod()!.Name}"
+        return frames is [var first, ..] ? $"in {first.GetMethod()!.DeclaringType}.{first.GetMethod()!.Name}"
             : Caller.Length > 0 ? $"in {Caller}"
             : "in .NET";
-    }
-
-    private static bool IsLibrary(Assembly assembly)
-    {
-        var name = assembly.GetName().Name!;
-        var words = name.Split('.');
-        var isTests = words[^1].EndsWith("Tests", StringComparison.Ordinal);
-
-        // A project such as Akka.Shop has its own name as its company, unless it sets one.
-        var isPublished = assembly.GetCustomAttribute<AssemblyCompanyAttribute>()?.Company != name;
-        return !isTests && ((isPublished && s_libraries.Contains(words[0])) || s_assertions.Contains(words[0]));
     }
 }

@@ -15,15 +15,21 @@ public static class FaultSearch
     private const int FewFaults = 3;
     private const ulong MaxFurtherSeeds = 30;
     private const int MaxNameLength = 80;
+    private const int MaxNamedFields = 5;
+
+    /// <summary>The same for every range of seeds, so that a seed gets the same faults when it is replayed alone.</summary>
+    private const ulong SurveySeed = 1;
 
     private const string NoReplay =
         "two runs of this seed differ, so a failure could not be replayed. Look for Guid.NewGuid, DateTime.UtcNow, Stopwatch, "
-        + "new Random(), and objects that outlive a run. Use program.Random, and program.Time or the host's TimeProvider.";
+        + "new Random(), static fields, and objects that outlive a run. "
+        + "Use program.Random, and program.Time or the host's TimeProvider.";
 
     /// <summary>Runs a test with many seeds, each in a new cluster that has a leader, until one fails.</summary>
     /// <remarks>
     /// The environment variable <c>ACTORQUORUM_SEEDS</c> overrides the seeds with a range such as <c>1..300</c>, or a single seed such as
     /// <c>17</c>. The first seed runs twice, and the search fails if the two runs differ, because a failure could then not be replayed.
+    /// Before that, the test runs once with the seed 1 and without faults, to find the call sites at which the faults are aimed.
     /// </remarks>
     /// <param name="test">
     /// Starts programs, calls <see cref="SeededFaults.Run"/>, and checks the result. It must not be async, and must create its own objects,
@@ -37,25 +43,32 @@ public static class FaultSearch
         SeededTest.RequireSynchronous(test);
         options = ChooseSeeds(options ?? new(), Environment.GetEnvironmentVariable(SeedsVariable));
         if (options.FindProblem() is { } problem) throw new ArgumentException($"{problem}.", nameof(options));
+        var search = new SearchContext(test, options);
+        search.Statics.Include(test);
+        if (options.Faults != SearchFaults.None) Survey(search, name);
+
+        var summary = new SearchSummary(name, options, search.Statics.Changed);
         SeedOutcome? simplest = null;
         var end = options.FirstSeed + (ulong)options.Seeds;
         for (var seed = options.FirstSeed; seed < end && simplest is not { Faults.Count: <= FewFaults }; seed++)
         {
-            var outcome = SeedOutcome.Run(test, options, seed, only: null);
+            var outcome = SeedOutcome.Run(search, seed, only: null);
+            summary.Add(outcome.Coverage);
             if (outcome.Failure is not null)
             {
                 // If this failure needs many faults, one of the next seeds may show it with fewer.
-                var shrunk = Shrink(outcome, only => SeedOutcome.Run(test, options, outcome.Seed, only));
+                var shrunk = Shrink(outcome, only => SeedOutcome.Run(search, outcome.Seed, only));
                 if (simplest is null || shrunk.Faults.Count < simplest.Faults.Count) simplest = shrunk;
                 end = Math.Min(end, seed + MaxFurtherSeeds);
             }
-            else if (seed == options.FirstSeed && outcome.FindDifference(SeedOutcome.Run(test, options, seed, null)) is { } difference)
+            else if (seed == options.FirstSeed && outcome.FindDifference(SeedOutcome.Run(search, seed, null)) is { } difference)
             {
-                throw Report(outcome with { Failure = new($"{NoReplay}\n{difference}", null) }, options, name);
+                throw Report(outcome with { Failure = new($"{NoReplay}\n{difference}", null) }, search, name);
             }
         }
 
-        if (simplest is not null) throw Report(simplest, options, name);
+        if (simplest is not null) throw Report(simplest, search, name);
+        options.OnPassed(summary);
     }
 
     internal static SearchOptions ChooseSeeds(SearchOptions options, string? variable)
@@ -68,8 +81,18 @@ public static class FaultSearch
             : throw new InvalidOperationException($"{SeedsVariable} is '{variable}': use a seed such as 17, or a range such as 1..300.");
     }
 
+    /// <summary>Runs the test without faults to list its call sites. That run's failure counts only if its seed was asked for.</summary>
+    private static void Survey(SearchContext search, string name)
+    {
+        var options = search.Options;
+        var outcome = SeedOutcome.Run(search, SurveySeed, only: []);
+        var isAskedFor = options.FirstSeed <= SurveySeed && SurveySeed < options.FirstSeed + (ulong)options.Seeds;
+        if (outcome.Failure is not null && isAskedFor) throw Report(outcome, search, name);
+        search.Planner = new(options.Faults, options.Duration, outcome.Coverage.Sites);
+    }
+
     /// <summary>Drops faults while the same failure remains.</summary>
-    private static SeedOutcome Shrink(SeedOutcome failed, Func<FaultId[], SeedOutcome> run)
+    private static SeedOutcome Shrink(SeedOutcome failed, Func<PlannedFault[], SeedOutcome> run)
     {
         var runs = 0;
         var kind = failed.Failure!.Kind;
@@ -83,7 +106,7 @@ public static class FaultSearch
     }
 
     /// <summary>Most bugs need no fault or one, so those come first.</summary>
-    private static IEnumerable<FaultId[]> ListSubsets(List<FaultId> faults)
+    private static IEnumerable<PlannedFault[]> ListSubsets(List<PlannedFault> faults)
     {
         if (faults.Count > 0) yield return [];
         foreach (var fault in faults.Count > 2 ? faults : []) yield return [fault];
@@ -92,17 +115,19 @@ public static class FaultSearch
                 yield return [.. faults.Except(dropped)];
     }
 
-    private static SimulationFailedException Report(SeedOutcome outcome, SearchOptions options, string name)
+    private static SimulationFailedException Report(SeedOutcome outcome, SearchContext search, string name)
     {
         var (description, cause) = outcome.Failure!;
         var needs = outcome.Faults.Count switch { 0 => "without a fault", 1 => "with 1 fault", var count => $"with {count} faults" };
         var title = $"seed {outcome.Seed} fails {needs}";
+        if (search.Statics.Changed is { Count: > 0 } fields)
+            title += $" (all programs and seeds share the static {string.Join(", ", fields.Take(MaxNamedFields))}, which may be the cause)";
         var fileName = string.Concat(name.Where(next => char.IsAsciiLetterOrDigit(next) || next is '_' or '-').Take(MaxNameLength));
         var page = TimelinePage.Render($"{name}: {title}", description, outcome.Names, outcome.Timeline);
         var text = $"""
             {title}: {description}
             {TimelineText.Render(outcome.Timeline)}
-            timeline: {Save(options.ReportDirectory, $"{fileName}-seed-{outcome.Seed}.html", page)}
+            timeline: {Save(search.Options.ReportDirectory, $"{fileName}-seed-{outcome.Seed}.html", page)}
             to replay it: set the environment variable {SeedsVariable}={outcome.Seed}
             """;
         return new((long)outcome.Seed, text, cause);

@@ -9,7 +9,7 @@ public enum SearchFaults
     /// <summary>Only the order of messages and tasks varies.</summary>
     None = 0,
 
-    /// <summary>A node, a program, or a node together with a program is disconnected.</summary>
+    /// <summary>A node, a program, or a node together with a program is disconnected, or the cluster loses its quorum.</summary>
     Partitions = 1,
 
     /// <summary>A node or a program is suspended, sometimes for longer than the TTL of its locks.</summary>
@@ -34,8 +34,15 @@ public enum SearchFaults
 /// <summary>The settings of a <see cref="FaultSearch"/>. All times are virtual, and at most a day.</summary>
 public sealed record SearchOptions
 {
+    internal const int DefaultSeeds = 30;
+
+    private static readonly TimeSpan s_defaultMaxFault = TimeSpan.FromSeconds(25);
+    private static readonly TimeSpan s_maxExtendedFault = TimeSpan.FromMinutes(5);
+
+    private readonly TimeSpan? _maxFault;
+
     /// <summary>The number of seeds. The default is 30.</summary>
-    public int Seeds { get; init; } = 30;
+    public int Seeds { get; init; } = DefaultSeeds;
 
     /// <summary>The first seed. The default is 1.</summary>
     public ulong FirstSeed { get; init; } = 1;
@@ -50,7 +57,12 @@ public sealed record SearchOptions
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The longest fault. Keep it at least twice as long as lock TTLs and request timeouts. The default is 25 seconds.</summary>
-    public TimeSpan MaxFault { get; init; } = TimeSpan.FromSeconds(25);
+    /// <remarks>If you leave it unset, faults last up to 1.5 times a longer request timeout, but at most five minutes.</remarks>
+    public TimeSpan MaxFault
+    {
+        get => _maxFault ?? s_defaultMaxFault;
+        init => _maxFault = value;
+    }
 
     /// <summary>How long programs may need for their work after the faults. The default is five minutes.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(5);
@@ -58,15 +70,21 @@ public sealed record SearchOptions
     /// <summary>How long everything runs without faults before the check, so that old leases expire. The default is 15 seconds.</summary>
     public TimeSpan SettleTime { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Selects further exceptions that your actors, streams, leader services and projections may throw.</summary>
+    /// <summary>Selects exceptions that your actors, tasks, streams, leader services, projections and processors may throw.</summary>
     /// <remarks>
-    /// A cancellation is always allowed, and so is a <see cref="QuorumException"/> other than <see cref="QuorumError.TooLarge"/> and
+    /// A cancellation is always allowed. So is a supervised <see cref="QuorumException"/> other than <see cref="QuorumError.TooLarge"/> and
     /// <see cref="QuorumError.UnknownProcessor"/>, because faults cause them in correct code too.
     /// </remarks>
     public Func<Exception, bool>? Tolerates { get; init; }
 
     /// <summary>The directory for the HTML timeline of a failure. The default is <c>timelines</c>, next to the test assembly.</summary>
     public string ReportDirectory { get; init; } = Path.Combine(AppContext.BaseDirectory, "timelines");
+
+    /// <summary>Receives the summary of a search that has passed. By default, the summary is written to the console.</summary>
+    public Action<SearchSummary> OnPassed { get; init; } = Console.WriteLine;
+
+    internal TimeSpan GetLongestFault(TimeSpan requestTimeout) => _maxFault
+        ?? TimeSpan.FromSeconds(Math.Clamp(1.5 * requestTimeout.TotalSeconds, MaxFault.TotalSeconds, s_maxExtendedFault.TotalSeconds));
 
     internal string? FindProblem()
     {

@@ -14,23 +14,24 @@ internal sealed record SeedFailure(string Description, Exception? Cause)
 }
 
 /// <summary>The result of one run of a test. It does not refer to the cluster.</summary>
-internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Timeline, List<FaultId> Faults, LostExceptions Exceptions)
+internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Timeline, RunCoverage Coverage, LostExceptions Exceptions)
 {
     private static readonly TimeSpan s_maxCatchUp = TimeSpan.FromSeconds(30);
 
     public SeedFailure? Failure { get; init; }
 
+    public List<PlannedFault> Faults => Coverage.Faults;
+
     /// <summary>The digest of the keys at the end.</summary>
     public string? Content { get; init; }
 
     /// <summary>Runs a test with all faults of a seed, or with <paramref name="only"/> some.</summary>
-    public static SeedOutcome Run(
-        Action<SimulatedCluster, SeededFaults> test, SearchOptions options, ulong seed, IReadOnlyCollection<FaultId>? only)
+    public static SeedOutcome Run(SearchContext search, ulong seed, IReadOnlyList<PlannedFault>? only)
     {
-        var outcome = RunCluster(test, options, seed, only);
+        var (outcome, cluster) = RunCluster(search, seed, only);
 
         // A lost exception came first, and often explains a failed check. A run that was cut short may not have awaited it yet.
-        if (outcome.Exceptions.FindFirst(options.Tolerates) is not { } lost) return outcome;
+        if (outcome.Exceptions.FindFirst(search.Options.Tolerates, cluster) is not { } lost) return outcome;
         var description = LostExceptions.Describe(lost);
         return outcome with
         {
@@ -61,21 +62,24 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
             entry is null ? " nothing" : TimelineText.Format(entry.Start.Time, $"{entry.Lane}: {entry.Text}");
     }
 
-    /// <summary>The cluster is garbage when this returns, and with it each task that a program has kept but never awaited.</summary>
+    /// <summary>Unless the test keeps it, the cluster is garbage when this returns, and so is each task that nothing has awaited.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static SeedOutcome RunCluster(
-        Action<SimulatedCluster, SeededFaults> test, SearchOptions options, ulong seed, IReadOnlyCollection<FaultId>? only)
+    private static (SeedOutcome Outcome, WeakReference Cluster) RunCluster(
+        SearchContext search, ulong seed, IReadOnlyList<PlannedFault>? only)
     {
+        var options = search.Options;
         var cluster = SeededTest.Start(seed, options.Start);
         var host = cluster.UserHost;
         host.IsStrict = true;
         host.Tolerates = options.Tolerates;
-        var faults = new SeededFaults(cluster, options, only);
+        host.Statics = search.Statics;
+        search.Statics.BeginRun();
+        var faults = new SeededFaults(cluster, search, only);
         SeedFailure? failure;
         try
         {
             cluster.RunUntilConverged(options.Timeout.TotalSeconds + s_maxCatchUp.TotalSeconds);
-            test(cluster, faults);
+            search.Test(cluster, faults);
             failure = faults.HasRun ? CompareMembers(cluster) : new("no fault was injected: call faults.Run() before the check", null);
         }
         catch (SimulationFailedException known)
@@ -86,17 +90,18 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
         catch (Exception error)
 #pragma warning restore CA1031
         {
-            failure = new(error.Message, error);
+            failure = new(UserSite.Explain(error), error);
         }
 
         SeededTest.End(cluster);
         var timeline = cluster.Simulation.Timeline;
         timeline.IsMuted = false;
         timeline.Note(cluster.Now, StoryKind.Note, "test", "ends");
-        return new(seed, [.. cluster.Names], timeline, faults.Begun, host.Exceptions)
+        var outcome = new SeedOutcome(seed, [.. cluster.Names], timeline, faults.Coverage, host.Exceptions)
         {
             Failure = failure, Content = failure is null ? cluster.Leader?.Digest : null,
         };
+        return (outcome, new(cluster));
     }
 
     private static SeedFailure? CompareMembers(SimulatedCluster cluster)

@@ -1,14 +1,19 @@
+using System.Text.RegularExpressions;
+
 namespace ActorQuorum.TestKit.Timelines;
 
 /// <summary>Prints the end of a timeline, and what has happened around each fault.</summary>
-internal static class TimelineText
+internal static partial class TimelineText
 {
     private const int LastLines = 40;
     private const int LinesAroundFault = 10;
+    private const int MaxLinesInLoop = 12;
+    private const int MinCollapsedLines = 3;
 
     public static string Render(Timeline timeline)
     {
         var lines = timeline.Entries.SelectMany(ToLines).OrderBy(line => line.At.Number).ToList();
+        lines = CollapseRepeats(lines);
         List<string> shown = [];
         var next = 0;
         foreach (var index in Select(lines.ConvertAll(line => line.IsFault), LastLines, LinesAroundFault))
@@ -31,17 +36,47 @@ internal static class TimelineText
             .Where(index => index >= isFault.Count - last || faults.Exists(fault => Math.Abs(fault - index) <= aroundFault));
     }
 
-    private static IEnumerable<(Moment At, string Text, bool IsFault)> ToLines(TimelineEntry entry)
+    /// <summary>Replaces each stretch of lines that only repeat recent ones, as a polling loop writes them, with one line.</summary>
+    private static List<Line> CollapseRepeats(List<Line> lines)
+    {
+        List<Line> kept = [];
+        for (var next = 0; next < lines.Count;)
+        {
+            var recent = kept.TakeLast(MaxLinesInLoop).Select(GetPattern).ToHashSet();
+            var end = next;
+            while (end < lines.Count && !lines[end].IsFault && recent.Contains(GetPattern(lines[end]))) end++;
+            if (end - next < MinCollapsedLines)
+            {
+                kept.Add(lines[next++]);
+                continue;
+            }
+
+            var text = FormattableString.Invariant($"… {end - next} more lines like those above, the last at this time");
+            kept.Add(new(lines[end - 1].At, text, IsFault: false));
+            next = end;
+        }
+
+        return kept;
+    }
+
+    private static string GetPattern(Line line) => Counter().Replace(line.Text, "");
+
+    [GeneratedRegex(@"\b(revision|token|term) \d+")]
+    private static partial Regex Counter();
+
+    private static IEnumerable<Line> ToLines(TimelineEntry entry)
     {
         var isFault = entry.Kind == StoryKind.Fault;
         var lead = isFault ? $"FAULT {entry.Lane} " : $"{entry.Lane}: ";
         if (!isFault && entry.End?.Number == entry.Start.Number + 1)
         {
-            yield return (entry.Start, lead + entry.Summary, false);
+            yield return new(entry.Start, lead + entry.Summary, false);
             yield break;
         }
 
-        yield return (entry.Start, lead + entry.Text, isFault);
-        if (entry.End is { } end) yield return (end, $"{entry.Lane}: … {entry.Summary}", isFault);
+        yield return new(entry.Start, lead + entry.Text, isFault);
+        if (entry.End is { } end) yield return new(end, $"{entry.Lane}: … {entry.Summary}", isFault);
     }
+
+    private sealed record Line(Moment At, string Text, bool IsFault);
 }

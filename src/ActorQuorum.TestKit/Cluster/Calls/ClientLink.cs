@@ -19,6 +19,16 @@ internal sealed class ClientLink(Simulation simulation, SplitMix64 random)
 
     public bool IsDeaf => simulation.Now < DeafUntil;
 
+    /// <summary>Until this time, reads and writes do not arrive, as with an overloaded proxy. Keep-alives and watches still work.</summary>
+    public TimeSpan DropsRequestsUntil { get; set; }
+
+    /// <summary>Until this time, reads and writes get no response, as with a slow leader. Keep-alives and watches still work.</summary>
+    public TimeSpan DropsResponsesUntil { get; set; }
+
+    public bool DropsRequests => simulation.Now < DropsRequestsUntil;
+
+    public bool DropsResponses => simulation.Now < DropsResponsesUntil;
+
     /// <summary>The node that got the latest message, or null.</summary>
     public SimulatedNode? LastNode { get; set; }
 

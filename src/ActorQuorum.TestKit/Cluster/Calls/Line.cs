@@ -9,6 +9,15 @@ internal sealed class Line(ClientLink link, SimulatedNode node, SimulatedProcess
 
     private readonly Queue<Action> _underWay = [];
 
+    /// <summary>Whether the call is a read or a write, as opposed to a keep-alive, a watch or a probe.</summary>
+    public bool CarriesData { get; init; }
+
+    private bool IsBlocked =>
+        !link.Reaches(node) || (carriesAnswers && link.IsDeaf)
+        || (CarriesData && (carriesAnswers ? link.DropsResponses : link.DropsRequests));
+
+    public void DropUndelivered() => _underWay.Clear();
+
     public void Send(Action arrive)
     {
         if (!carriesAnswers) link.LastNode = node;
@@ -18,7 +27,7 @@ internal sealed class Line(ClientLink link, SimulatedNode node, SimulatedProcess
 
     private void Deliver()
     {
-        if (!link.Reaches(node) || (carriesAnswers && link.IsDeaf)) receiver.After(s_resendPeriod, Deliver);
+        if (IsBlocked) receiver.After(s_resendPeriod, Deliver);
         else while (_underWay.TryDequeue(out var arrive)) arrive();
     }
 }

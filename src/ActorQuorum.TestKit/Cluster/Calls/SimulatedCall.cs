@@ -1,3 +1,4 @@
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Scheduling;
 using ActorQuorum.TestKit.Processes;
 using Grpc.Core;
@@ -13,6 +14,12 @@ internal sealed class SimulatedCall
 
     /// <summary>After this time, a client gives up waiting for the answer to a ping, and a proxy cuts a quiet stream.</summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(10);
+
+    private static readonly string[] s_controlMethods =
+    [
+        EtcdMethods.LeaseKeepAlive.FullName, EtcdMethods.Watch.FullName, EtcdMethods.Status.FullName, EtcdMethods.MemberList.FullName,
+        EtcdMethods.OpenSession.FullName,
+    ];
 
     private readonly Entrance _entrance;
     private readonly ClientLink _link;
@@ -49,8 +56,9 @@ internal sealed class SimulatedCall
     public void Open(SimulatedServer server, string method, Metadata headers, Action onBroken)
     {
         _heardAt = Now;
-        var down = new Line(_link, server.Node, _process, carriesAnswers: true);
-        _up = new(_link, server.Node, server.Process);
+        var carriesData = !s_controlMethods.Contains(method);
+        var down = new Line(_link, server.Node, _process, carriesAnswers: true) { CarriesData = carriesData };
+        _up = new(_link, server.Node, server.Process) { CarriesData = carriesData };
         _served = new(headers, answer => down.Send(() => Receive(answer)), _reset.Token) { GoAway = () => down.Send(onBroken) };
         _up.Send(() => server.Serve(method, _served, (status, trailers) => down.Send(() => Receive(status, trailers))));
         _early.ForEach(Send);
@@ -68,6 +76,7 @@ internal sealed class SimulatedCall
         if (Answers.HasEnded) return;
         foreach (var cancellation in _cancellations) cancellation.Unregister();
         Answers.End(status.StatusCode == StatusCode.OK ? null : new(status, trailers ?? Metadata.Empty));
+        if (_up is { CarriesData: true } && _link.DropsRequests) _up.DropUndelivered();
         _up?.Send(() => _reset.SignalAsync());
         Ended?.Invoke();
     }

@@ -23,7 +23,7 @@ internal static class SeededTest
         catch (Exception cause) when (cause is not SimulationFailedException)
         {
             WarnOfLostException(cluster);
-            throw CreateFailure(cluster, cause.Message, cause);
+            throw CreateFailure(cluster, UserSite.Explain(cause), cause);
         }
         finally
         {

@@ -15,15 +15,25 @@ internal static class EscapeGuard
     public static bool IsStartOfStream(UserSite site) => site.Passes("Akka.Streams.Implementation.ActorMaterializerImpl");
 
     public static bool IsWatchdog(UserSite site) =>
-        IsStartOfStream(site) || site.Passes("Microsoft.Extensions.Http.")
+        IsStartOfStream(site) || site.Passes("Microsoft.Extensions.Http.DefaultHttpClientFactory")
         || s_watchdogs.Any(library => site.Caller.StartsWith(library, StringComparison.Ordinal));
 
     public static string Explain(EscapeKind kind, UserSite site) => kind switch
     {
         _ when site.Passes("Kestrel") => $"starts Kestrel {site}, which the simulator cannot run. Test the services without the server.",
-        _ when site.Passes("ActorQuorum.QuorumNode") => $"starts a real node {site}. Use a QuorumClient to connect to the simulated nodes.",
+        _ when site.Passes("ActorQuorum.QuorumNode") =>
+            $"starts a real node {site}. Let your classes take a QuorumStore, and pass program.Store instead of node.Store.",
         _ when site.Passes("HashedWheelTimerScheduler") || site.Passes("Akka.Event.LoggingBus") =>
             $"starts an actor system with real threads {site}. Use program.CreateActorSystem, or StartHost for Akka.Hosting.",
+        EscapeKind.Timer when site.Caller.StartsWith("System.Net.Http.HttpClient", StringComparison.Ordinal) =>
+            $"sends a request {site} with HttpClient.Timeout, which is a real timer. Set that property to Timeout.InfiniteTimeSpan, or "
+            + "configure the timeout with AddHttpClient in a host of StartHost, where it uses virtual time.",
+        EscapeKind.Timer when site.Passes("Polly.Utils") || site.Passes("Polly.Timeout.TimeoutResilienceStrategy") =>
+            $"runs a Polly pipeline on the real clock {site}. Create it with new ResiliencePipelineBuilder {{ TimeProvider = time }}, "
+            + "where time is program.Time or the host's TimeProvider, or register it with AddResiliencePipeline.",
+        EscapeKind.Timer when site.Passes("Polly.") =>
+            $"runs a policy of Polly's v7 API {site}, which only uses the real clock. Replace the policy with "
+            + "new ResiliencePipelineBuilder { TimeProvider = time }, or AddPolicyHandler with AddResilienceHandler.",
         EscapeKind.Timer when site.Passes("HealthCheckPublisher") =>
             "has an IHealthCheckPublisher, which .NET runs on a real timer. Leave it out, and call HealthCheckService in the test.",
         EscapeKind.Timer when site.Passes("GracefulStop") || site.Passes("Akka.Actor.ActorSelection") =>

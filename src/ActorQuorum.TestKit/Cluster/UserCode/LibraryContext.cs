@@ -39,10 +39,17 @@ internal sealed class LibraryContext(UserProcess process, ClientLink link, Simul
 
     public override void Note(string text) => process.Story.Note(text);
 
-    public QuorumClient CreateClient() => new(Entrance.Options, Open, Decorate);
+    public QuorumClient CreateClient() => new(Redirect(Entrance.Options), Open, Decorate);
 
-    public QuorumClientOptions Redirect(QuorumClientOptions options) =>
-        Entrance.Options with { RequestTimeout = options.RequestTimeout, PrefersLeader = options.PrefersLeader, Home = options.Home };
+    public QuorumClientOptions Redirect(QuorumClientOptions options)
+    {
+        if (options.RequestTimeout > process.Host.RequestTimeout) process.Host.RequestTimeout = options.RequestTimeout;
+        return options with
+        {
+            Endpoints = Entrance.Options.Endpoints, ReadAgain = null,
+            User = null, Password = null, AuthorityFile = null, CertificateFile = null, KeyFile = null,
+        };
+    }
 
     public IChannel Open(string address, TokenSource? tokens, MarkSource marks) =>
         new SimulatedChannel(Entrance, link, () => process.Process, address, tokens, marks);

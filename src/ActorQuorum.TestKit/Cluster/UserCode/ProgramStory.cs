@@ -2,13 +2,14 @@ using System.Text;
 using System.Text.RegularExpressions;
 using ActorQuorum.Commands;
 using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Timelines;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>Writes the calls and locks of one program to the timeline, and offers them to a search as targets.</summary>
+/// <summary>Writes the calls and locks of one program to the timeline, and reports them to a search.</summary>
 internal sealed partial class ProgramStory(UserProcess process) : ILockObserver
 {
     private readonly List<TimelineEntry> _open = [];
@@ -16,42 +17,58 @@ internal sealed partial class ProgramStory(UserProcess process) : ILockObserver
     private readonly HashSet<string> _lockNames = [];
 
     /// <summary>The locks that the program holds, and the locks and answers that it waits for.</summary>
-    public IEnumerable<string> Open => _open.Select(entry => entry.Kind == StoryKind.Call ? $"awaits {entry.Text}" : entry.Text);
+    public IEnumerable<string> Open => _open.CountBy(entry => entry.Kind == StoryKind.Call ? $"awaits {entry.Text}" : entry.Text)
+        .Select(same => same.Value == 1 ? same.Key : $"{same.Key} ({same.Value} times)");
 
     private Simulation Simulation => process.Host.Cluster.Simulation;
 
     public void Note(string text) => Simulation.Timeline.Note(Simulation.Now, StoryKind.Note, process.Name, text);
 
-    public Task<CommandResult> Follow(ReadOnlyMemory<byte> command, Task<CommandResult> answer, bool mayBeStale = false)
+    public Task<CommandResult> Follow(ReadOnlyMemory<byte> command, CallKind kind, Func<Task<CommandResult>> send, bool mayBeStale = false)
     {
         WriteEnvelope.Open(command, out var inner);
         var call = CallText.Read(inner);
         if (call.Kind is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys || IsOfLock(call.Key))
-            return answer;
+            return send();
 
-        var entry = Begin(StoryKind.Call, mayBeStale ? $"{call.Text} (serializable)" : call.Text);
-        entry.Data = new Bytes(command).GetHashCode();
+        var text = mayBeStale ? $"{call.Text} (serializable)" : call.Text;
+        if (call.Kind is CommandKind.LeaseGrant or CommandKind.LeaseRevoke) kind = CallKind.Lease;
+        var site = ReportCall(kind, $"{call.Kind}", Encoding.UTF8.GetString(call.Key.Span), text);
+        var isSuspended = process.Process.IsStopped || process.Process.PausedUntil > Simulation.Now;
+        return isSuspended ? SendAfterPauseAsync() : Send();
 
-        // Keys that differ only after their first word count as one subject, so a long setup does not use up the first calls.
-        var action = $"{call.Kind}{FirstWord().Match(Encoding.UTF8.GetString(call.Key.Span)).Value}";
-        Offer(action, isAnswer: false);
-        When(answer, () =>
+        Task<CommandResult> Send()
         {
-            End(entry, answer.IsCompletedSuccessfully ? call.Describe(answer.Result) : Describe(answer.Exception?.InnerException));
-            Offer(action, isAnswer: true);
-        });
-        return answer;
+            var response = send();
+            var entry = Begin(StoryKind.Call, text);
+            entry.Data = new Bytes(command).GetHashCode();
+            When(response, () =>
+            {
+                var error = response.Exception?.InnerException;
+                End(entry, response.IsCompletedSuccessfully ? call.Describe(response.Result) : Describe(error));
+                ReportEnd(site, response);
+            });
+            return response;
+        }
+
+        // The continuation runs when the process resumes, and never if it was killed.
+        async Task<CommandResult> SendAfterPauseAsync()
+        {
+            await Task.CompletedTask.AnyContext(ConfigureAwaitOptions.ForceYielding);
+            return await Send().AnyContext();
+        }
     }
 
-    public IAsyncEnumerable<StoreChanges> Follow(KeyInterval keys, long fromRevision, IAsyncEnumerable<StoreChanges> watch)
+    public IAsyncEnumerable<StoreChanges> Follow(KeyInterval keys, long fromRevision, Func<IAsyncEnumerable<StoreChanges>> watch)
     {
-        if (IsOfLock(keys.Start)) return watch;
-        End(Begin(StoryKind.Call, $"watch {CallText.Describe(keys)} from {(fromRevision > 0 ? $"revision {fromRevision}" : "now")}"), null);
-        Offer("Watch", isAnswer: false);
-        return watch.Select(changes =>
+        if (IsOfLock(keys.Start)) return watch();
+        var text = $"watch {CallText.Describe(keys)}";
+        var site = ReportCall(CallKind.Watch, "Watch", Encoding.UTF8.GetString(keys.Start.Span), text);
+        End(Begin(StoryKind.Call, $"{text} from {(fromRevision > 0 ? $"revision {fromRevision}" : "now")}"), null);
+        return watch().Select(changes =>
         {
             End(Begin(StoryKind.Call, $"sees {CallText.Describe(changes)}"), result: null);
-            Offer("Watch", isAnswer: true);
+            ReportEnd(site, Task.CompletedTask);
             return changes;
         });
     }
@@ -60,15 +77,18 @@ internal sealed partial class ProgramStory(UserProcess process) : ILockObserver
     {
         _lockNames.Add(name);
         var entry = Begin(StoryKind.Lock, $"waits for the lock '{name}'");
-        Offer("Lock", isAnswer: false);
+        var site = ReportCall(CallKind.Lock, "Lock", name, $"lock '{name}'");
         return acquiring => When(acquiring, () =>
         {
             var held = acquiring.IsCompletedSuccessfully ? acquiring.Result : null;
             End(entry, held is null ? "not acquired" : $"token {held.FencingToken}");
-            if (held is null) return;
-            _held[held] = Begin(StoryKind.Lock, $"holds the lock '{name}'");
-            held.Lost.UnsafeRegister(_ => End(held, "lost"), null);
-            Offer("Lock", isAnswer: true);
+            if (held is not null)
+            {
+                _held[held] = Begin(StoryKind.Lock, $"holds the lock '{name}'");
+                held.Lost.UnsafeRegister(_ => OnLost(held), null);
+            }
+
+            if (held is not null || acquiring.IsFaulted) ReportEnd(site, acquiring);
         });
     }
 
@@ -115,5 +135,28 @@ internal sealed partial class ProgramStory(UserProcess process) : ILockObserver
         Simulation.Trace.Writer?.WriteLine(TimelineText.Format(Simulation.Now, $"{process.Name}: … {entry.Summary}"));
     }
 
-    private void Offer(string action, bool isAnswer) => process.Host.Reached?.Invoke(new(process.Name, action, isAnswer));
+    private void OnLost(QuorumLock held)
+    {
+        if (!_held.ContainsKey(held)) return;
+        End(held, "lost");
+        process.Host.Observer?.OnLockLost(process.Name);
+    }
+
+    /// <summary>Returns the call's site, or null outside a search.</summary>
+    private CallSite? ReportCall(CallKind kind, string operation, string key, string text)
+    {
+        if (process.Host.Observer is not { } observer || process.Process.IsStopped) return null;
+        process.IsService |= process.IsCompleted;
+        process.Host.Statics?.Sample();
+        var site = observer.Sites.Find(kind, operation, FirstWord().Match(key).Value, text);
+        if (site is not null) observer.OnCalling(process.Name, site);
+        return site;
+    }
+
+    private void ReportEnd(CallSite? site, Task call)
+    {
+        if (site is null || process.Process.IsStopped) return;
+        if (call.IsCompletedSuccessfully) process.Host.Observer!.OnSucceeded(process.Name, site);
+        else if (call.Exception?.InnerException is QuorumException failure) process.Host.Observer!.OnFailed(process.Name, failure.Error);
+    }
 }

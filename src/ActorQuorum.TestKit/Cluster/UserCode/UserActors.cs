@@ -90,6 +90,13 @@ internal sealed class UserActors(UserProcess process)
         }
     }
 
+    /// <summary>Every failure of an actor reaches its parent as a system message, even if the supervisor strategy logs nothing.</summary>
+    public void ReportFailedChildren(IRunnable mailbox)
+    {
+        foreach (var error in AkkaInternals.FindFailuresOfChildren(mailbox))
+            process.OnSupervised(error, isOfUser: error is ActorInitializationException);
+    }
+
     private static IEnumerable<string> FindDispatchers(string path, HoconValue value)
     {
         if (value.GetObject() is not { Items: var items }) return [];

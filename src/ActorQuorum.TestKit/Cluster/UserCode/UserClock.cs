@@ -1,3 +1,5 @@
+using ActorQuorum.TestKit.Runtime;
+
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>A process's clock for users' code. Its timers keep their caller's context, and an async callback can fail the test.</summary>
@@ -17,12 +19,36 @@ internal sealed class UserClock(UserProcess process) : TimeProvider
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(dueTime, Timeout.InfiniteTimeSpan);
         var context = ExecutionContext.Capture();
-        return _clock.CreateTimer(_ => process.RunAsMain(Fire), null, dueTime, period);
+        var timer = _clock.CreateTimer(_ => process.RunAsMain(Fire), null, dueTime, period);
+        return state?.GetType().DeclaringType == typeof(PeriodicTimer) ? new PeriodicTicks(process, timer, state) : timer;
 
         void Fire()
         {
             if (context is null) callback(state);
             else ExecutionContext.Run(context, callback.Invoke, state);
+        }
+    }
+
+    /// <summary>
+    /// The timer behind a <see cref="PeriodicTimer"/>, whose finalizer disposes this timer and then completes the pending wait. That would
+    /// resume a killed program on the finalizer's thread, so the wait is marked as already completed.
+    /// </summary>
+    private sealed class PeriodicTicks(UserProcess process, ITimer inner, object state) : ITimer
+    {
+        private readonly System.Reflection.FieldInfo _isSignaled = PrivateMembers.GetField(state.GetType(), "_signaled");
+
+        public bool Change(TimeSpan dueTime, TimeSpan period) => inner.Change(dueTime, period);
+
+        public void Dispose()
+        {
+            if (process.Host.Thread.IsCurrent && !process.Process.IsStopped) inner.Dispose();
+            else _isSignaled.SetValue(state, true);
+        }
+
+        public ValueTask DisposeAsync()
+        {
+            Dispose();
+            return ValueTask.CompletedTask;
         }
     }
 }

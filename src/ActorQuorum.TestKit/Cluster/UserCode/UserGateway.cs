@@ -3,31 +3,34 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>Records a program's calls. It refuses one from outside, which a test would await forever.</summary>
+/// <summary>Records a program's calls. It rejects a call from outside, which a test would await forever.</summary>
 internal sealed class UserGateway(IStoreGateway inner, UserProcess owner) : GatewayDecorator(inner)
 {
     public override Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         CheckOwner();
-        return owner.Story.Follow(command, base.ProposeAsync(command, cancellationToken));
+        return owner.Story.Follow(command, CallKind.Write, () => base.ProposeAsync(command, cancellationToken));
     }
 
     public override Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
     {
         CheckOwner();
-        return owner.Story.Follow(query, base.QueryAsync(query, consistency, cancellationToken), consistency == Consistency.Serializable);
+        return owner.Story.Follow(
+            query, CallKind.Read, () => base.QueryAsync(query, consistency, cancellationToken), consistency == Consistency.Serializable);
     }
 
     public override IAsyncEnumerable<StoreChanges> WatchAsync(
         KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken)
     {
         CheckOwner();
-        return owner.Story.Follow(keys, fromRevision, base.WatchAsync(keys, fromRevision, kind, cancellationToken));
+        return owner.Story.Follow(keys, fromRevision, () => base.WatchAsync(keys, fromRevision, kind, cancellationToken));
     }
 
     private void CheckOwner()
     {
         if (owner.IsCurrent) return;
-        throw new InvalidOperationException($"only the program '{owner.Name}' can use this store: make the call inside that program's Run");
+        throw new InvalidOperationException(
+            $"only the program '{owner.Name}' can use this store: make the call inside that program's Run. If another program has resumed "
+            + "this code through a shared channel, semaphore or task, let each program poll the shared object instead");
     }
 }

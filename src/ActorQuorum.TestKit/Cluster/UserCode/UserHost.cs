@@ -6,16 +6,11 @@ using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Cluster.Scripts;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Runtime;
+using ActorQuorum.TestKit.Statics;
 using ActorQuorum.TestKit.Timelines;
 using Akka.Event;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
-
-/// <summary>A point in a program's work at which a fault can do most harm.</summary>
-/// <param name="Program">The program's name.</param>
-/// <param name="Action">Its action, such as a kind of request.</param>
-/// <param name="IsAnswer">Whether the action has just ended.</param>
-internal readonly record struct Occasion(string Program, string Action, bool IsAnswer);
 
 /// <summary>The services that all programs of a user share. It decides which of their slips fail the run.</summary>
 internal sealed class UserHost
@@ -34,6 +29,7 @@ internal sealed class UserHost
         Thread = new(cluster.Simulation);
         Random = new(cluster.Seed ^ 0x10C4_5000);
         TaskOrder = new(unchecked((int)new SplitMix64(~cluster.Seed).Next()));
+        Randoms = new(new(cluster.Seed ^ 0x5A4E_D000));
     }
 
     public SimulatedCluster Cluster { get; }
@@ -45,6 +41,8 @@ internal sealed class UserHost
 
     /// <summary>Orders ready tasks, and serves Akka's random choices.</summary>
     public Random TaskOrder { get; }
+
+    public SeededRandoms Randoms { get; }
 
     public BlockedSteps Blocked { get; } = new();
 
@@ -61,10 +59,14 @@ internal sealed class UserHost
     /// <summary>Selects the exceptions that a supervisor may handle.</summary>
     public Func<Exception, bool>? Tolerates { get; set; }
 
-    /// <summary>Gets a program that an outage has ended, by its name. Returns whether it will start again.</summary>
-    public Func<string, bool>? Supervise { get; set; }
+    /// <summary>The search that follows the programs, or null in a scripted test.</summary>
+    public IProgramObserver? Observer { get; set; }
 
-    public Action<Occasion>? Reached { get; set; }
+    /// <summary>The search's monitor of static fields, or null in a scripted test.</summary>
+    public StaticStateMonitor? Statics { get; set; }
+
+    /// <summary>The longest request timeout among the clients that the programs have configured.</summary>
+    public TimeSpan RequestTimeout { get; set; }
 
     /// <summary>Whether an exception, or its cause, comes from an outage, which correct code also meets.</summary>
     public static bool IsOutage(Exception error) => error switch
@@ -81,6 +83,7 @@ internal sealed class UserHost
         _isRunning = true;
         RuntimeEvents.Enable();
         Blocked.Start();
+        Statics?.TakeBaseline();
         try
         {
             Cluster.Simulation.ThreadId = Environment.CurrentManagedThreadId;
@@ -91,6 +94,7 @@ internal sealed class UserHost
         }
         finally
         {
+            Statics?.Compare();
             Blocked.Stop();
             RuntimeEvents.Disable();
             _isRunning = false;
@@ -117,6 +121,23 @@ internal sealed class UserHost
             Warnings.Add(slip);
             SeededTest.PrintOnce(slip);
         }
+    }
+
+    /// <summary>Reports an exception that has not ended its process, so that a failed assertion in that code would go unnoticed.</summary>
+    /// <param name="error">The exception.</param>
+    /// <param name="source">The program or the processor that has thrown it.</param>
+    /// <param name="isOfUser">Whether it counts even without a line of the user, as when a service cannot be constructed.</param>
+    public void OnSupervised(Exception error, string source, bool isOfUser)
+    {
+        if (LostExceptions.IsAllowed(error, Tolerates)) return;
+
+        var root = error.GetBaseException();
+        var site = UserSite.Of(root);
+        if (!isOfUser && !site.HasUserCode) return;
+        Suspect(
+            $"{source} threw an exception {site}, and only a supervisor or the log saw it: {root.GetType().Name}: {root.Message}\n"
+            + "If this exception is expected, allow it with SearchOptions.Tolerates.",
+            root);
     }
 
     /// <summary>Fails the run at the end of the step.</summary>

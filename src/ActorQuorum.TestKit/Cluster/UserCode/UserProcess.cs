@@ -110,29 +110,24 @@ internal sealed class UserProcess
     {
         if (Process.IsStopped) return;
         if (error is GuaranteeViolationException) Host.Fail(error);
-        else if (UserHost.IsOutage(error) && Host.Supervise?.Invoke(Name) == true) Library.Note($"exits: {error.Message}");
-        else Host.Fail($"{Name} failed: {error.Message}", error);
+        else if (UserHost.IsOutage(error) && Host.Observer?.TryRestart(Name) == true) Library.Note($"exits: {error.Message}");
+        else Host.Fail($"{Name} failed: {UserSite.Explain(error)}", error);
         Crash();
     }
 
-    /// <summary>Reports an exception that a supervisor has only logged. A failed assertion would be lost there.</summary>
-    /// <param name="error">The exception.</param>
-    /// <param name="isOfUser">Whether it counts even without a line of the user, as when a service cannot be constructed.</param>
-    public void OnSupervised(Exception error, bool isOfUser)
+    /// <inheritdoc cref="UserHost.OnSupervised"/>
+    public void OnSupervised(Exception error, bool isOfUser) => Host.OnSupervised(error, Name, isOfUser);
+
+    private SimulatedProcess CreateProcess(SimulatedProcess? within) => new(Simulation, new(Simulation))
     {
-        if (LostExceptions.IsAllowed(error, Host.Tolerates)) return;
+        Host = within, Accepts = Accepts, BeforeMailboxRuns = Actors.ReportFailedChildren, RunStep = Threads.RunStep, Stepped = EndStep,
+    };
 
-        var root = error.GetBaseException();
-        var site = UserSite.Of(root);
-        if (!isOfUser && !site.HasUserCode) return;
-        Host.Suspect(
-            $"{Name} threw an exception {site}, and only a supervisor or the log saw it: {root.GetType().Name}: {root.Message}\n"
-            + "If this exception is expected, allow it with SearchOptions.Tolerates.",
-            root);
+    private void EndStep()
+    {
+        if (Host.Statics?.FindSharedMutex(Name) is { } sharing) Host.Suspect(sharing);
+        Host.ThrowIfFailed();
     }
-
-    private SimulatedProcess CreateProcess(SimulatedProcess? within) =>
-        new(Simulation, new(Simulation)) { Host = within, Accepts = Accepts, RunStep = Threads.RunStep, Stepped = Host.ThrowIfFailed };
 
     private bool Accepts(IRunnable? mailbox)
     {

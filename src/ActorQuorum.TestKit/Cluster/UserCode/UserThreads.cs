@@ -2,6 +2,8 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.Scheduling;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Runtime;
+using Akka.Actor;
+using Akka.Actor.Internal;
 using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
@@ -154,6 +156,10 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         private readonly SimulatedProcess? _process = SimulatedProcess.Running;
         private readonly SchedulingContext? _ambient = SchedulingContext.Ambient;
         private readonly Random _random = AkkaInternals.Random.Value!;
+        private readonly (object?, Random?) _randoms;
+
+        /// <summary>Akka.TestKit makes its TestActor current on the test's thread, where it would become a program's sender.</summary>
+        private readonly ActorCell? _actor = InternalCurrentActorCellKeeper.Current;
 
         public Scope(UserThreads threads)
         {
@@ -162,6 +168,8 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
             SimulatedProcess.Running ??= threads.Owner.Process;
             SchedulingContext.Ambient = threads.Owner.Library;
             AkkaInternals.Random.Value = threads.Host.TaskOrder;
+            _randoms = threads.Host.Randoms.Attach();
+            InternalCurrentActorCellKeeper.Current = null;
             threads.Host.Blocked.BeginStep();
             RuntimeEvents.Observer = threads;
         }
@@ -170,6 +178,8 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         {
             RuntimeEvents.Observer = null;
             _threads.Host.Blocked.EndStep();
+            InternalCurrentActorCellKeeper.Current = _actor;
+            SeededRandoms.Detach(_randoms);
             AkkaInternals.Random.Value = _random;
             SchedulingContext.Ambient = _ambient;
             SimulatedProcess.Running = _process;

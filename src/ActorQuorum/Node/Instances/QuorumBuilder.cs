@@ -57,8 +57,13 @@ public sealed partial class QuorumBuilder
 
     internal IReadOnlyDictionary<string, ProcessorHandler> Processors => _processors;
 
-    internal ProcessorSet ToProcessors(string node, ILogger logger) => new(_processors, (name, index, cause) => logger.LogWarning(
-        cause, "{Node}: processor {Processor} failed at entry {Index}, and its changes were discarded", node, name, index))
+    internal ProcessorSet ToProcessors(string node, ILogger logger, Action<string, Exception>? onFailed = null) => new(
+        _processors, (name, index, cause) =>
+        {
+            logger.LogWarning(
+                cause, "{Node}: processor {Processor} failed at entry {Index}, and its changes were discarded", node, name, index);
+            onFailed?.Invoke(name, cause);
+        })
     {
         OnRangeTruncated = (name, index) => logger.LogWarning(
             "{Node}: processor {Processor} received only the first {Limit} keys of a range at entry {Index}, which was logged below "

@@ -1,0 +1,53 @@
+using System.Collections;
+using System.Runtime.CompilerServices;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace ActorQuorum.TestKit.Hosting;
+
+/// <summary>Replaces the two real timers of <c>AddHttpClient</c>: the timeout of a client, and the lifetime of its handler.</summary>
+/// <remarks>The options are public, but they are reached through reflection so that this package needs no further dependency.</remarks>
+internal static class HostedHttpClients
+{
+    public static void Simulate(IServiceCollection services, TimeProvider time)
+    {
+        if (Type.GetType("Microsoft.Extensions.Http.HttpClientFactoryOptions, Microsoft.Extensions.Http") is not { } type) return;
+        Action<object> configure = options => Configure(options, time);
+        var setup = Activator.CreateInstance(typeof(PostConfigureOptions<>).MakeGenericType(type), null, configure)!;
+        services.AddSingleton(typeof(IPostConfigureOptions<>).MakeGenericType(type), setup);
+    }
+
+    private static void Configure(object options, TimeProvider time)
+    {
+        options.GetType().GetProperty("HandlerLifetime")!.SetValue(options, Timeout.InfiniteTimeSpan);
+        var timeout = new StrongBox<TimeSpan>(Timeout.InfiniteTimeSpan);
+        GetList(options, "HttpClientActions").Add((HttpClient client) =>
+        {
+            timeout.Value = client.Timeout;
+            client.Timeout = Timeout.InfiniteTimeSpan;
+        });
+        GetList(options, "HttpMessageHandlerBuilderActions")
+            .Add((object builder) => GetList(builder, "AdditionalHandlers").Insert(0, new VirtualTimeout(timeout, time)));
+    }
+
+    private static IList GetList(object owner, string property) => (IList)owner.GetType().GetProperty(property)!.GetValue(owner)!;
+
+    /// <summary>Fails a request with the exception that <see cref="HttpClient.Timeout"/> causes.</summary>
+    private sealed class VirtualTimeout(StrongBox<TimeSpan> timeout, TimeProvider time) : DelegatingHandler
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            using var expiry = new CancellationTokenSource(timeout.Value, time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(expiry.Token, cancellationToken);
+            try
+            {
+                return await base.SendAsync(request, either.Token).ConfigureAwait(false);
+            }
+            catch (OperationCanceledException error) when (expiry.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+            {
+                var message = FormattableString.Invariant($"The HttpClient.Timeout of {timeout.Value.TotalSeconds} seconds has elapsed.");
+                throw new TaskCanceledException(message, new TimeoutException(error.Message, error), error.CancellationToken);
+            }
+        }
+    }
+}

@@ -1,0 +1,20 @@
+namespace ActorQuorum.TestKit.Cluster.UserCode;
+
+/// <summary>Lets a search follow the calls of all programs, and inject a fault exactly before or after one.</summary>
+internal interface IProgramObserver
+{
+    CallSites Sites { get; }
+
+    /// <summary>Called before the request is sent. If this kills or pauses the program, the request is dropped or delayed.</summary>
+    void OnCalling(string program, CallSite site);
+
+    /// <summary>Called when a call has succeeded or a watch has received changes, before the program sees the result.</summary>
+    void OnSucceeded(string program, CallSite site);
+
+    void OnFailed(string program, QuorumError error);
+
+    void OnLockLost(string program);
+
+    /// <summary>Called when an outage has ended a program. Returns whether the program will be started again.</summary>
+    bool TryRestart(string program);
+}

@@ -1,0 +1,25 @@
+using System.Collections.Concurrent;
+using System.Reflection;
+
+namespace ActorQuorum.TestKit.Runtime;
+
+/// <summary>Reads what an object contains without running any of its code, so that inspecting a program cannot change it.</summary>
+internal static class ObjectFields
+{
+    private const BindingFlags Declared = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.DeclaredOnly;
+
+    private static readonly ConcurrentDictionary<Type, FieldInfo[]> s_fields = [];
+
+    /// <summary>Returns the items of an array, or the values of an object's fields.</summary>
+    public static IEnumerable<object?> Read(object owner) =>
+        owner is Array items ? items.Cast<object?>() : s_fields.GetOrAdd(owner.GetType(), List).Select(field => field.GetValue(owner));
+
+    /// <summary>Whether a value of this type refers to no other object.</summary>
+    public static bool IsScalar(Type type) => type.IsPrimitive || type.IsEnum || type == typeof(string);
+
+    private static FieldInfo[] List(Type type) =>
+    [
+        .. type.GetFields(Declared).Where(field => field.FieldType is { IsPointer: false, IsFunctionPointer: false }),
+        .. type.BaseType is { } parent ? List(parent) : [],
+    ];
+}

@@ -1,0 +1,146 @@
+using ActorQuorum.Core;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.UserCode;
+using ActorQuorum.TestKit.Disk;
+using ActorQuorum.TestKit.Faults;
+using ActorQuorum.TestKit.Timelines;
+
+namespace ActorQuorum.TestKit.Searches;
+
+/// <summary>Begins and ends the faults of a search, and restarts the programs that they end.</summary>
+internal sealed class FaultInjector
+{
+    private static readonly TimeSpan s_shortest = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan s_restartDelay = TimeSpan.FromSeconds(1);
+
+    private readonly SimulatedCluster _cluster;
+    private readonly SearchOptions _options;
+    private readonly FaultActions _actions;
+
+    /// <summary>The nodes and programs that have a fault. Each has one at a time, and so has the network between the nodes.</summary>
+    private readonly HashSet<object> _busy = [];
+
+    public FaultInjector(SimulatedCluster cluster, SearchOptions options)
+    {
+        _cluster = cluster;
+        _options = options;
+        _actions = new(cluster, new(cluster.Seed), After);
+    }
+
+    public bool AreOver => _busy.Count == 0;
+
+    public TimeSpan LongestFault => _options.GetLongestFault(RequestTimeout);
+
+    private TimeSpan RequestTimeout => _cluster.UserHost.RequestTimeout;
+
+    private Timeline Timeline => _cluster.Simulation.Timeline;
+
+    /// <summary>Begins a fault of a program, or of the node that it uses. Returns false if the target cannot have this fault now.</summary>
+    public bool TryBegin(PlannedFault fault, SimulatedProgram program)
+    {
+        if (fault.IsExclusive && !AreOver) return false;
+        var random = new SplitMix64(fault.Seed);
+        var duration = ChooseDuration(fault, random);
+        var end = _cluster.Now + duration;
+        var node = program.Link.LastNode ?? _cluster.Leader ?? _cluster.Nodes[0];
+        if (fault.Effect != FaultEffect.DisconnectWithNode && random.Below(3) == 0)
+            node = _cluster.Nodes[(int)random.Below(_cluster.Nodes.Count)];
+
+        var link = program.Link;
+        return fault.Effect switch
+        {
+            FaultEffect.CrashNode => node is { IsRunning: true, IsDurable: true }
+                && Begin(node, "loses power", duration, () => _actions.TakeDown(node, CrashMode.LoseUnsynced, duration)),
+            FaultEffect.PauseNode => node.IsRunning && Begin(node, "is paused", duration, () => _cluster.Pause(node, duration)),
+            FaultEffect.DisconnectNode => Partition(
+                node, "is cut off from the other nodes", duration, [node.Name], [.. NodeNames.Except([node.Name])]),
+            FaultEffect.DisconnectWithNode => Partition(
+                node, $"and {program} are cut off from all others", duration,
+                [node.Name, program.Name], [.. _cluster.Names.Except([node.Name, program.Name])]),
+            FaultEffect.Outage => _cluster.Nodes.Count > 1 && Partition(
+                node, "and all other nodes are cut off from each other", duration, [.. NodeNames.Select(name => new[] { name })]),
+            _ when !program.IsRunning => false,
+            FaultEffect.Pause => Begin(program, "is paused", duration, () => _cluster.Pause(program, duration)),
+            FaultEffect.Disconnect => Begin(program, "is cut off", duration, () => link.CutUntil = end),
+            FaultEffect.DropAllResponses => Begin(program, "receives no responses", duration, () => link.DeafUntil = end),
+            FaultEffect.DropResponses =>
+                Begin(program, "receives no responses to reads and writes", duration, () => link.DropsResponsesUntil = end),
+            FaultEffect.DropRequests => Begin(program, "cannot send reads and writes", duration, () => link.DropsRequestsUntil = end),
+            _ => TakeDown(program, isGraceful: fault.Effect == FaultEffect.Stop, duration),
+        };
+    }
+
+    /// <summary>Starts a program again once it has ended, as a supervisor would.</summary>
+    public void Restart(SimulatedProgram program) => Restart(program, program.Current, s_restartDelay);
+
+    private IEnumerable<string> NodeNames => _cluster.Nodes.Select(node => node.Name);
+
+    private TimeSpan ChooseDuration(PlannedFault fault, SplitMix64 random)
+    {
+        var longest = LongestFault;
+        if (fault.IsShort) return Min(random.Between(s_shortest, longest / 8), longest);
+
+        // Most supervisors restart a process at once, but some bugs need other replicas to work while it is down.
+        if (fault.Effect is FaultEffect.Kill or FaultEffect.Stop)
+            return random.Between(longest / 2, longest) / (random.Below(4) == 0 ? 2 : 16);
+
+        // These end soon after the timeout, so that several fit into one seed.
+        var beyondTimeout = Min(RequestTimeout * 1.1, longest);
+        return fault.Effect is FaultEffect.DropResponses or FaultEffect.DropRequests && random.Below(4) > 0
+            ? beyondTimeout
+            : random.Between(beyondTimeout > longest / 2 ? beyondTimeout : longest / 2, longest);
+
+        static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
+    }
+
+    private void Restart(SimulatedProgram program, UserProcess ending, TimeSpan delay)
+    {
+        _busy.Add(ending);
+        _cluster.Simulation.After(delay, () =>
+        {
+            _busy.Remove(ending);
+            if (!ending.Process.IsStopped) Restart(program, ending, s_restartDelay);
+            else if (program.Current == ending) _cluster.Restart(program);
+        });
+    }
+
+    private bool TakeDown(SimulatedProgram program, bool isGraceful, TimeSpan duration)
+    {
+        // A job that has ended would not run again in production.
+        if (program.Current is { IsCompleted: true, IsService: false }) return false;
+        isGraceful &= program.Current.RequestStop is not null;
+        return Begin(program, isGraceful ? "is stopped" : "is killed and stays down", duration, () =>
+        {
+            if (isGraceful) _cluster.Stop(program);
+            else _cluster.Crash(program);
+            Restart(program, program.Current, duration);
+        });
+    }
+
+    private bool Partition(SimulatedNode node, string text, TimeSpan duration, params string[][] sides) =>
+        Begin(node, text, duration, () => _actions.BeginNetworkFault(() => _cluster.Partition(sides), duration), occupied: this);
+
+    private bool Begin(object target, string text, TimeSpan duration, Action begin, object? occupied = null)
+    {
+        occupied ??= target;
+        if (!_busy.Add(occupied)) return false;
+        var description = FormattableString.Invariant($"{text} for {duration.TotalSeconds:0.###} s");
+        var entry = Timeline.Begin(_cluster.Now, StoryKind.Fault, $"{target}", description);
+        After(duration, () =>
+        {
+            _busy.Remove(occupied);
+            Timeline.End(_cluster.Now, entry, "over");
+        });
+        RunMuted(begin);
+        return true;
+    }
+
+    private void After(TimeSpan delay, Action action) => _cluster.Simulation.After(delay, () => RunMuted(action));
+
+    private void RunMuted(Action action)
+    {
+        Timeline.IsMuted = true;
+        action();
+        Timeline.IsMuted = false;
+    }
+}

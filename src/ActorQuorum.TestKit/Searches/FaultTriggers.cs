@@ -1,0 +1,119 @@
+using ActorQuorum.Core;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.UserCode;
+
+namespace ActorQuorum.TestKit.Searches;
+
+/// <summary>Follows the programs' calls in one run, begins each planned fault at its call or time, and records the coverage.</summary>
+internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext search, FaultInjector injector) : IProgramObserver
+{
+    private const int MaxDelayDoublings = 13;
+
+    private static readonly TimeSpan s_minDelay = TimeSpan.FromMilliseconds(1);
+
+    private readonly List<PlannedFault> _pending = [];
+
+    /// <summary>The calls in the current period of faults. A test can have several periods, and each starts its plan again.</summary>
+    private readonly Dictionary<(CallSite Site, bool HasSucceeded), int> _counts = [];
+    private TimeSpan _faultsEnd;
+
+    public CallSites Sites => search.Sites;
+
+    public RunCoverage Coverage { get; } = new();
+
+    /// <summary>Whether <see cref="SeededFaults.Run"/> is running. Other calls belong to the test's setup or to its check.</summary>
+    public bool IsRecording { get; set; }
+
+    public bool HasStarted { get; private set; }
+
+    public bool HasSeenCalls { get; private set; }
+
+    private bool CanBegin => cluster.Now < _faultsEnd;
+
+    public void Start(IEnumerable<PlannedFault> plan)
+    {
+        HasStarted = true;
+        IsRecording = true;
+        _faultsEnd = cluster.Now + search.Options.Duration;
+        _counts.Clear();
+        _pending.Clear();
+        foreach (var fault in plan)
+        {
+            if (fault.Time is { } time) cluster.Simulation.After(time, () => TryBeginAnywhere(fault));
+            else _pending.Add(fault);
+        }
+    }
+
+    public bool TryBeginAnywhere(PlannedFault fault)
+    {
+        var first = (int)(fault.Seed % (ulong)cluster.Programs.Count);
+        return cluster.Programs.Skip(first).Concat(cluster.Programs.Take(first)).Any(program => TryBegin(fault, program, site: null));
+    }
+
+    public void OnCalling(string program, CallSite site) => OnCall(program, site, hasSucceeded: false);
+
+    public void OnSucceeded(string program, CallSite site) => OnCall(program, site, hasSucceeded: true);
+
+    public void OnFailed(string program, QuorumError error)
+    {
+        if (!IsRecording) return;
+        if (error == QuorumError.OutcomeUnknown) Coverage.UnknownOutcomes++;
+        if (error is QuorumError.TimedOut or QuorumError.NoLeader or QuorumError.LeaderUnreachable) Coverage.Timeouts++;
+    }
+
+    public void OnLockLost(string program)
+    {
+        if (IsRecording) Coverage.LostLocks++;
+    }
+
+    public bool TryRestart(string program)
+    {
+        if (!search.Options.Faults.HasFlag(SearchFaults.ProgramCrashes) || !HasStarted || Find(program) is not { } ended) return false;
+        injector.Restart(ended);
+        return true;
+    }
+
+    private SimulatedProgram? Find(string name) => cluster.Programs.FirstOrDefault(program => program.Name == name);
+
+    private void OnCall(string name, CallSite site, bool hasSucceeded)
+    {
+        if (Find(name) is not { } program) return;
+        HasSeenCalls = true;
+        if (!IsRecording) return;
+        var calls = Coverage.GetOrAdd(site);
+        if (!CanBegin) return;
+
+        var earlierCalls = _counts.GetValueOrDefault((site, hasSucceeded));
+        _counts[(site, hasSucceeded)] = earlierCalls + 1;
+        if (hasSucceeded) calls.Succeeded = Math.Max(calls.Succeeded, earlierCalls + 1);
+        else calls.Started = Math.Max(calls.Started, earlierCalls + 1);
+        var due = _pending.Find(fault => (fault.Moment != CallMoment.Before) == hasSucceeded && earlierCalls >= fault.SkippedCalls
+            && (fault.Site is null ? search.Planner?.IsSurveyed(site) == false : fault.Site == site));
+        if (due is not null) Trigger(due, program, site);
+    }
+
+    private void Trigger(PlannedFault fault, SimulatedProgram program, CallSite site)
+    {
+        _pending.Remove(fault);
+        if (fault.Moment == CallMoment.Later) cluster.Simulation.After(ChooseDelay(new(~fault.Seed)), Begin);
+        else if (fault.Effect.AffectsNodes()) cluster.Simulation.After(TimeSpan.Zero, Begin); // A node cannot stop in a program's step.
+        else Begin();
+
+        void Begin()
+        {
+            if (!TryBegin(fault, program, site)) _pending.Add(fault);
+        }
+
+        // Each order of magnitude is equally likely, because nothing says how long the program's other work takes.
+        static TimeSpan ChooseDelay(SplitMix64 random) =>
+            random.Between(TimeSpan.Zero, s_minDelay * (1 << (int)random.Below(MaxDelayDoublings)));
+    }
+
+    private bool TryBegin(PlannedFault fault, SimulatedProgram program, CallSite? site)
+    {
+        if (!CanBegin || !injector.TryBegin(fault, program)) return false;
+        if (!Coverage.Faults.Contains(fault)) Coverage.Faults.Add(fault);
+        if (site is not null) Coverage.GetOrAdd(site).IsHit = true;
+        return true;
+    }
+}

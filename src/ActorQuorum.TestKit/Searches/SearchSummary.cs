@@ -1,0 +1,106 @@
+using System.Globalization;
+using System.Text;
+using ActorQuorum.TestKit.Cluster.UserCode;
+
+namespace ActorQuorum.TestKit.Searches;
+
+/// <summary>What a <see cref="FaultSearch"/> that has passed has covered. <see cref="ToString"/> returns it as text.</summary>
+/// <remarks>The counts are totals over all seeds, and include only what happened during <see cref="SeededFaults.Run"/>.</remarks>
+public sealed class SearchSummary
+{
+    private const int MaxPrintedSites = 20;
+
+    private readonly string _name;
+    private readonly SearchOptions _options;
+    private readonly IReadOnlyCollection<string> _staticFields;
+    private readonly SortedDictionary<SearchFaults, int> _faults = [];
+    private readonly OrderedDictionary<CallSite, bool> _isHit = [];
+    private TimeSpan _requestTimeout;
+
+    internal SearchSummary(string name, SearchOptions options, IReadOnlyCollection<string> staticFields)
+    {
+        _name = name;
+        _options = options;
+        _staticFields = staticFields;
+    }
+
+    /// <summary>The number of seeds that have passed.</summary>
+    public int Seeds { get; private set; }
+
+    /// <summary>The number of seeds in which no fault could begin.</summary>
+    public int SeedsWithoutFault { get; private set; }
+
+    /// <summary>The number of injected faults of each kind. A kind that was never injected is missing.</summary>
+    public IReadOnlyDictionary<SearchFaults, int> Faults => _faults;
+
+    /// <summary>The number of calls that failed with <see cref="QuorumError.OutcomeUnknown"/>.</summary>
+    public int UnknownOutcomes { get; private set; }
+
+    /// <summary>The number of calls that timed out without any effect, including those that found no leader.</summary>
+    public int Timeouts { get; private set; }
+
+    /// <summary>How often a running program lost a lock, including the lock of a leader service.</summary>
+    public int LostLocks { get; private set; }
+
+    /// <summary>The number of distinct places from which the programs called the cluster.</summary>
+    public int CallSites => _isHit.Count;
+
+    /// <summary>The call sites at which no fault began. Each has an example of its call, and its file and line if they are known.</summary>
+    public IReadOnlyList<string> MissedCallSites => [.. _isHit.Where(site => !site.Value).Select(site => $"{site.Key}")];
+
+    /// <summary>Reasons not to trust the result, each with its remedy.</summary>
+    public IReadOnlyList<string> Warnings => [.. ListWarnings()];
+
+    /// <inheritdoc/>
+    public override string ToString()
+    {
+        var kinds = string.Join(", ", _faults.Select(kind => FormattableString.Invariant($"{kind.Key} {kind.Value}")));
+        var missed = MissedCallSites;
+        var text = new StringBuilder().Append(CultureInfo.InvariantCulture, $"""
+            FaultSearch {_name}: {Seeds} seeds passed, {SeedsWithoutFault} of them without a fault
+              faults: {(kinds.Length > 0 ? kinds : "none")}
+              unknown outcomes: {UnknownOutcomes}, timeouts: {Timeouts}, lost locks: {LostLocks}
+              call sites hit: {CallSites - missed.Count} of {CallSites}
+            """);
+        foreach (var site in missed.Take(MaxPrintedSites)) text.Append("\n    never hit: ").Append(site);
+        if (missed.Count > MaxPrintedSites) text.Append(CultureInfo.InvariantCulture, $"\n    and {missed.Count - MaxPrintedSites} more");
+        foreach (var warning in ListWarnings()) text.Append("\n  warning: ").Append(warning);
+        return text.ToString();
+    }
+
+    internal void Add(RunCoverage seed)
+    {
+        Seeds++;
+        if (seed.Faults.Count == 0) SeedsWithoutFault++;
+        foreach (var kind in seed.Faults.Select(fault => fault.Effect.GetKind())) _faults[kind] = _faults.GetValueOrDefault(kind) + 1;
+        foreach (var calls in seed.Sites) _isHit[calls.Site] = calls.IsHit || _isHit.GetValueOrDefault(calls.Site);
+        UnknownOutcomes += seed.UnknownOutcomes;
+        Timeouts += seed.Timeouts;
+        LostLocks += seed.LostLocks;
+        if (seed.RequestTimeout > _requestTimeout) _requestTimeout = seed.RequestTimeout;
+    }
+
+    private IEnumerable<string> ListWarnings()
+    {
+        if (FindWeakness() is { } weakness) yield return weakness;
+        foreach (var name in _staticFields)
+        {
+            yield return $"the programs change the static field {name}. They all share it, and it survives a kill, which can hide a bug. "
+                + "Unless the field belongs to the test, make it an instance field.";
+        }
+    }
+
+    private string? FindWeakness()
+    {
+        if (CallSites == 0) return "no program called the cluster during faults.Run. Check that the test gives the programs some work.";
+        if (_faults.Count == 0) return "no fault was injected, so only the order of tasks has varied. Check SearchOptions.Faults.";
+        if (2 * MissedCallSites.Count > CallSites)
+            return "most call sites were never hit. Raise SearchOptions.Seeds, or Duration if the programs reach those sites late.";
+
+        var canTimeOut = (_options.Faults & (SearchFaults.Partitions | SearchFaults.LostAnswers)) != 0;
+        if (!canTimeOut || UnknownOutcomes + Timeouts > 0) return null;
+        return _options.GetLongestFault(_requestTimeout) <= _requestTimeout
+            ? FormattableString.Invariant($"no call timed out. Raise SearchOptions.MaxFault above {_requestTimeout.TotalSeconds} s.")
+            : "no call timed out, so the handling of errors is untested. Raise SearchOptions.Seeds.";
+    }
+}

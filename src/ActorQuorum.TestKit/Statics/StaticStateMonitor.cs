@@ -1,0 +1,84 @@
+using ActorQuorum.TestKit.Runtime;
+
+namespace ActorQuorum.TestKit.Statics;
+
+/// <summary>
+/// Names the static fields that the programs of a search change. All programs run in one real process, so they share these fields, and the
+/// values survive a kill and even the end of a seed. That can hide a lost update, or make correct code fail.
+/// </summary>
+/// <remarks>
+/// The fields cannot be isolated, because the JIT compiler embeds the value of a readonly one, and because tests collect results in them.
+/// </remarks>
+internal sealed class StaticStateMonitor
+{
+    private const int MaxFields = 500;
+    private const int MaxChecksInRun = 100;
+
+    private readonly CodeScan _scan = new();
+    private readonly List<StaticField> _fields = [];
+
+    /// <summary>The static semaphores with one permit, each with the process that has taken it.</summary>
+    private readonly Dictionary<StaticField, (SemaphoreSlim Semaphore, string? Holder)> _mutexes = [];
+    private List<StaticField> _watched = [];
+    private int _runs;
+    private int _checks;
+
+    /// <summary>The names of the fields that have changed while programs ran, in any run so far.</summary>
+    public SortedSet<string> Changed { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Adds the fields that a function can reach, including through the functions that it has captured.</summary>
+    public void Include(Delegate code)
+    {
+        var captured = code.Target is { } closure ? ObjectFields.Read(closure).OfType<Delegate>() : [];
+        var found = captured.Prepend(code).SelectMany(function => _scan.FindStaticFields(function.Method));
+        _fields.AddRange(found.Take(MaxFields - _fields.Count).Select(field => new StaticField(field)));
+    }
+
+    public void BeginRun()
+    {
+        _runs++;
+        _checks = 0;
+        _mutexes.Clear();
+    }
+
+    /// <summary>Called before the programs continue, so that changes by the test itself do not count.</summary>
+    public void TakeBaseline()
+    {
+        _watched = _fields.FindAll(field => field.CanReadEarly || _runs > 1);
+        foreach (var field in _watched)
+        {
+            field.LastHash = field.ComputeHash();
+            if (field.Read() is SemaphoreSlim { CurrentCount: 1 } semaphore) _mutexes[field] = (semaphore, null);
+        }
+    }
+
+    /// <summary>Called at a program's calls, where a value that the program later resets is visible.</summary>
+    public void Sample()
+    {
+        if (_checks++ < MaxChecksInRun) Compare();
+    }
+
+    public void Compare() =>
+        Changed.UnionWith(_watched.Where(field => !Changed.Contains(field.Name) && field.ComputeHash() != field.LastHash)
+            .Select(field => field.Name).ToList());
+
+    /// <summary>Called after each step of a program. Returns a description if the program has waited for another one's mutex.</summary>
+    /// <remarks>A release passes the permit straight to a waiter, so the semaphore becomes free only in a step of that waiter.</remarks>
+    public string? FindSharedMutex(string program)
+    {
+        foreach (var (field, (semaphore, holder)) in _mutexes)
+        {
+            var isTaken = semaphore.CurrentCount == 0;
+            if (isTaken == (holder is not null)) continue;
+            Changed.Add(field.Name);
+            _mutexes[field] = (semaphore, isTaken ? program : null);
+            if (!isTaken && holder != program)
+            {
+                return $"{holder} and {program} exclude each other with the static semaphore {field.Name}, which real processes would not "
+                    + "share. Make it an instance field, for example of a singleton service.";
+            }
+        }
+
+        return null;
+    }
+}
