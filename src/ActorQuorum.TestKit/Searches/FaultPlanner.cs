@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Searches;
 /// <list type="number">
 /// <item>A run without faults has listed the call sites, and counted their calls.</item>
 /// <item>Each seed takes one effect from a fixed cycle, because one kind of fault can mask the bugs of another (swarm testing).</item>
-/// <item>Each effect has a list of targets, with the most promising first. A seed continues where the previous one stopped.</item>
+/// <item>Each effect has an order of <see cref="FaultTargets"/>. A seed continues where the previous one stopped.</item>
 /// <item>The seed's remaining faults hit the same targets again, which disturbs the retry or the replica that has taken over.</item>
 /// </list>
 /// A plan depends only on the seed and on the run without faults, so a single seed can be replayed without the seeds before it.
@@ -23,6 +23,7 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
     private const int FaultsPerSeed = 3;
     private const int MaxTargetsPerSeed = 6;
     private const int FaultsPerStorm = 10;
+    private const ulong MaxTurns = 1_000_000;
 
     /// <summary>Null stands for a storm, in which all allowed effects overlap. Frequent causes of bugs appear several times.</summary>
     private static readonly FaultEffect?[] s_cycle =
@@ -42,12 +43,12 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         if (_effects.Length == 0) return [];
         var random = new SplitMix64(seed ^ 0xFA17_5EED);
         var (cycles, position) = Math.DivRem(unchecked(seed - 1), (ulong)_cycle.Length);
-        if (_cycle[position] is not { } effect) return PlanStorm(random);
-
+        var effect = _cycle[position];
         var turnsPerCycle = _cycle.Count(other => other == effect);
         var earlierTurns = unchecked((cycles * (ulong)turnsPerCycle) + (ulong)_cycle.Take((int)position).Count(other => other == effect));
+        var turn = (int)(earlierTurns % MaxTurns);
         var defaultTurns = turnsPerCycle * SearchOptions.DefaultSeeds / _cycle.Length;
-        return PlanTurn(effect, earlierTurns, defaultTurns, random);
+        return effect is null ? PlanStorm(turn, random) : PlanTurn(effect.Value, turn, defaultTurns, random);
     }
 
     /// <summary>Returns a fault of each effect in random order, for a seed in which no call has triggered any by this time.</summary>
@@ -56,28 +57,6 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         var random = new SplitMix64(seed ^ 0xFA11_BACC);
         return _effects.Select(effect => new PlannedFault(effect, random.Next()) { Time = time }).OrderBy(fault => fault.Seed);
     }
-
-    /// <summary>Returns how promising a fault is at a moment of a call, with 0 for the best, or null if it adds nothing there.</summary>
-    private static int? Rank(FaultEffect effect, CallKind kind, CallMoment moment) => (effect, kind, moment) switch
-    {
-        (DropResponses or DropAllResponses, CallKind.Write, CallMoment.Before) => 0,
-        (DropAllResponses, CallKind.Lock, CallMoment.Before) => 1,
-        (DropRequests, CallKind.Write or CallKind.Read, CallMoment.Before) => 0,
-        (DropRequests, _, CallMoment.Before) => 1,
-        (Kill, CallKind.Write, CallMoment.Before or CallMoment.After) => 0,
-        (Kill, CallKind.Lock or CallKind.Read or CallKind.Watch, CallMoment.Later) => 1,
-        (Pause, CallKind.Write, CallMoment.Before) => 0,
-        (Pause, CallKind.Lock or CallKind.Read, CallMoment.After) => 0,
-        (Pause, CallKind.Write or CallKind.Lock or CallKind.Watch, CallMoment.Later) => 1,
-        (Stop, CallKind.Write, CallMoment.After) => 0,
-        (Stop, CallKind.Lock or CallKind.Read or CallKind.Watch, CallMoment.Later) => 1,
-        (Disconnect, CallKind.Lock, CallMoment.After) => 0,
-        (Disconnect, CallKind.Write or CallKind.Read or CallKind.Watch, CallMoment.Before) => 1,
-        (DisconnectWithNode, CallKind.Read or CallKind.Watch, CallMoment.After) => 0,
-        (DisconnectWithNode, CallKind.Lock or CallKind.Write, CallMoment.After) => 1,
-        (Outage, not CallKind.Lease, CallMoment.Before) => 0,
-        _ => null,
-    };
 
     /// <summary>Prefers early calls, which leave time for more faults, and the last call, whose damage nothing repairs.</summary>
     private static int ChooseCall(int count, SplitMix64 random) => random.Below(8) switch
@@ -88,17 +67,16 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         _ => count - 1,
     };
 
-    private List<PlannedFault> PlanTurn(FaultEffect effect, ulong earlierTurns, int defaultTurns, SplitMix64 random)
+    private List<PlannedFault> PlanTurn(FaultEffect effect, int turn, int defaultTurns, SplitMix64 random)
     {
-        var targets = ListTargets(effect);
-        if (targets.Count == 0) return [];
-        var perSeed = Math.Min((targets.Count + defaultTurns - 1) / defaultTurns, MaxTargetsPerSeed);
-        var first = (int)(earlierTurns % (ulong)targets.Count) * perSeed;
+        var targets = new FaultTargets(effect, survey);
+        if (targets.PerPass == 0) return [];
+        var perSeed = Math.Min((targets.PerPass + defaultTurns - 1) / defaultTurns, MaxTargetsPerSeed);
         var isExclusive = effect is Pause or Disconnect or DisconnectWithNode && random.Below(3) > 0;
         List<PlannedFault> plan = [];
-        for (var index = first; index < first + perSeed; index++)
+        for (var index = turn * perSeed; index < (turn + 1) * perSeed; index++)
         {
-            var (site, moment, calls) = targets[index % targets.Count];
+            var (site, moment, calls) = targets[index];
             plan.Add(new(effect, random.Next())
             {
                 Site = site, Moment = moment, SkippedCalls = ChooseCall(calls, random), IsExclusive = isExclusive,
@@ -117,36 +95,26 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         return plan;
     }
 
-    private List<PlannedFault> PlanStorm(SplitMix64 random)
+    /// <summary>A storm goes through all sites, beginning with those that the other seeds neglect.</summary>
+    private List<PlannedFault> PlanStorm(int turn, SplitMix64 random)
     {
         List<PlannedFault> plan = [];
-        var sites = survey.Where(calls => calls.Started > 0).ToList();
+        var sites = survey.Where(calls => calls.Started > 0)
+            .OrderBy(calls => (calls.Site.Kind != CallKind.Lease, FaultTargets.IsWork(calls))).ToList();
         while (plan.Count < FaultsPerStorm)
         {
             var fault = new PlannedFault(_effects[random.Below(_effects.Length)], random.Next()) { IsShort = random.Below(3) > 0 };
-            if (sites.Count == 0 || random.Below(3) == 0)
+            if (sites.Count == 0 || (plan.Count >= sites.Count && random.Below(2) == 0))
             {
                 plan.Add(fault with { Time = random.Between(TimeSpan.Zero, duration) });
                 continue;
             }
 
-            var calls = sites[(int)random.Below(sites.Count)];
+            var calls = sites[((turn * FaultsPerStorm) + plan.Count) % sites.Count];
             var moment = (CallMoment)random.Below(3);
             plan.Add(fault with { Site = calls.Site, Moment = moment, SkippedCalls = (int)random.Below(calls.Started) });
         }
 
         return plan;
     }
-
-    /// <summary>The calls that a library makes by itself come after the application's own calls of the same rank.</summary>
-    private List<(CallSite Site, CallMoment Moment, int Calls)> ListTargets(FaultEffect effect) =>
-    [
-        .. from calls in survey
-           from moment in Enum.GetValues<CallMoment>()
-           let rank = Rank(effect, calls.Site.Kind, moment)
-           let count = moment == CallMoment.Before ? calls.Started : calls.Succeeded
-           where rank is not null && count > 0
-           orderby rank, calls.Site.IsInApplication descending
-           select (calls.Site, moment, count),
-    ];
 }

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Runtime;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
@@ -10,6 +12,9 @@ internal enum CallKind
     Write,
     Lock,
     Read,
+
+    /// <summary>A read that a node may serve from outdated data.</summary>
+    SerializableRead,
     Watch,
 
     /// <summary>Granting or revoking a lease, which the library usually handles by itself.</summary>
@@ -19,12 +24,12 @@ internal enum CallKind
 /// <summary>A place in a program that calls the cluster. A search aims its faults at these places.</summary>
 /// <param name="kind">The kind of the call.</param>
 /// <param name="description">The first call that was made there, with the user's line.</param>
-/// <param name="isInApplication">Whether the application's code is on the stack. Otherwise a library makes the call by itself.</param>
-internal sealed class CallSite(CallKind kind, string description, bool isInApplication)
+/// <param name="isForApplication">Whether the application asks for the call, as opposed to a library's own bookkeeping.</param>
+internal sealed class CallSite(CallKind kind, string description, bool isForApplication)
 {
     public CallKind Kind => kind;
 
-    public bool IsInApplication => isInApplication;
+    public bool IsForApplication => isForApplication;
 
     public override string ToString() => description;
 }
@@ -33,7 +38,8 @@ internal sealed class CallSite(CallKind kind, string description, bool isInAppli
 /// <remarks>
 /// A site is the two innermost frames of the application, so that each caller of a helper such as <c>SaveAsync</c> has its own. In
 /// optimized code, inlining and IL offsets change whenever the JIT compiler recompiles a method, so a seed could not be replayed. There
-/// only async methods count, which are never inlined, and the first word of the key takes the place of the offset.
+/// only async methods count, which are never inlined, and the first word of the key takes the place of the offset. A call that
+/// a library makes by itself, such as a projection's commit, is recognized by that library's async method.
 /// </remarks>
 internal sealed class CallSites
 {
@@ -41,7 +47,7 @@ internal sealed class CallSites
     private const int FramesPerSite = 2;
     private const int NoOffset = -1;
 
-    private readonly Dictionary<(string Operation, string KeyWord, Frame Inner, Frame Outer), CallSite> _known = [];
+    private readonly Dictionary<(string Operation, string KeyWord, Frame Inner, Frame Outer, Type? Library), CallSite> _known = [];
 
     /// <summary>Returns the site of the call that the current thread is making, or null if there are too many sites.</summary>
     /// <param name="kind">The kind of the call.</param>
@@ -50,32 +56,40 @@ internal sealed class CallSites
     /// <param name="text">The call in words.</param>
     public CallSite? Find(CallKind kind, string operation, string keyWord, string text)
     {
-        var frames = ListApplicationFrames(withLines: false).Select(Identify).OfType<Frame>().Take(FramesPerSite).ToList();
+        var stack = ListFrames(withLines: false).ToList();
+        var frames = stack.Where(IsOfApplication).Select(Identify).OfType<Frame>().Take(FramesPerSite).ToList();
+        var isForApplication = frames.Count > 0 || kind == CallKind.Lock || operation == nameof(CommandKind.Append);
+        var library = frames.Count > 0 ? null : stack.Select(frame => frame.GetMethod()!.DeclaringType!).FirstOrDefault(IsLibraryMethod);
         var hasOffset = frames is [{ Offset: not NoOffset }, ..];
-        var key = (operation, hasOffset ? "" : keyWord, frames.ElementAtOrDefault(0), frames.ElementAtOrDefault(1));
+        var key = (operation, hasOffset ? "" : keyWord, frames.ElementAtOrDefault(0), frames.ElementAtOrDefault(1), library);
         if (_known.TryGetValue(key, out var site) || _known.Count == MaxSites) return site;
 
-        var places = ListApplicationFrames(withLines: true).Take(FramesPerSite)
-            .Where((frame, depth) => depth == 0 || frame.GetFileName() is not null).Select(Describe).ToList();
-        var description = places.Count == 0 ? $"{text}, by a library" : $"{text} at {string.Join(", called at ", places)}";
-        return _known[key] = new(kind, description, isInApplication: frames.Count > 0);
+        var places = ListFrames(withLines: true).Where(IsOfApplication).Take(FramesPerSite).Select(Describe).ToList();
+        var place = places.Count > 0 ? $"at {string.Join(", called at ", places)}" : $"by {library?.DeclaringType?.Name ?? "a library"}";
+        return _known[key] = new(kind, $"{text} {place}", isForApplication);
     }
 
     /// <summary>The frames below a switch of the execution context belong to whatever has completed the awaited task.</summary>
-    private static IEnumerable<StackFrame> ListApplicationFrames(bool withLines) => new StackTrace(withLines).GetFrames()
-        .TakeWhile(frame => frame.GetMethod()?.DeclaringType != typeof(ExecutionContext))
-        .Where(frame => frame.GetMethod() is { DeclaringType: { } type } method && UserAssemblies.IsApplication(type)
-            && !IsAsyncStub(method));
+    private static IEnumerable<StackFrame> ListFrames(bool withLines) => new StackTrace(withLines).GetFrames()
+        .Where(frame => frame.GetMethod()?.DeclaringType is not null)
+        .TakeWhile(frame => frame.GetMethod()!.DeclaringType != typeof(ExecutionContext));
 
     /// <summary>An async method appears twice in a stack: as its state machine, and as the stub that has started it.</summary>
-    private static bool IsAsyncStub(MethodBase method) => method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false);
+    private static bool IsOfApplication(StackFrame frame) =>
+        frame.GetMethod() is { } method && UserAssemblies.IsApplication(method.DeclaringType!)
+        && !method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false);
+
+    /// <summary>Whether a type is an async method of a library above the store, such as the journal.</summary>
+    private static bool IsLibraryMethod(Type type) =>
+        IsAsyncMethod(type) && type.Assembly != typeof(QuorumStore).Assembly && type.Assembly != typeof(CallSites).Assembly;
+
+    private static bool IsAsyncMethod(Type type) => type.IsAssignableTo(typeof(IAsyncStateMachine));
 
     private static Frame? Identify(StackFrame frame)
     {
         var method = frame.GetMethod()!;
         if (!UserAssemblies.IsOptimized(method.DeclaringType!)) return new(method.Module, method.MetadataToken, frame.GetILOffset());
-        var isAsync = method.DeclaringType!.IsAssignableTo(typeof(IAsyncStateMachine));
-        return isAsync && method.Name == "MoveNext" ? new(method.Module, method.MetadataToken, NoOffset) : null;
+        return IsAsyncMethod(method.DeclaringType!) ? new(method.Module, method.MetadataToken, NoOffset) : null;
     }
 
     private static string Describe(StackFrame frame) => frame.GetFileName() is { } file

@@ -24,14 +24,14 @@ internal sealed partial class ProgramStory(UserProcess process) : ILockObserver
 
     public void Note(string text) => Simulation.Timeline.Note(Simulation.Now, StoryKind.Note, process.Name, text);
 
-    public Task<CommandResult> Follow(ReadOnlyMemory<byte> command, CallKind kind, Func<Task<CommandResult>> send, bool mayBeStale = false)
+    public Task<CommandResult> Follow(ReadOnlyMemory<byte> command, CallKind kind, Func<Task<CommandResult>> send)
     {
         WriteEnvelope.Open(command, out var inner);
         var call = CallText.Read(inner);
         if (call.Kind is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys || IsOfLock(call.Key))
             return send();
 
-        var text = mayBeStale ? $"{call.Text} (serializable)" : call.Text;
+        var text = kind == CallKind.SerializableRead ? $"{call.Text} (serializable)" : call.Text;
         if (call.Kind is CommandKind.LeaseGrant or CommandKind.LeaseRevoke) kind = CallKind.Lease;
         var site = ReportCall(kind, $"{call.Kind}", Encoding.UTF8.GetString(call.Key.Span), text);
         var isSuspended = process.Process.IsStopped || process.Process.PausedUntil > Simulation.Now;

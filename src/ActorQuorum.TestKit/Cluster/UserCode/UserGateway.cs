@@ -15,8 +15,8 @@ internal sealed class UserGateway(IStoreGateway inner, UserProcess owner) : Gate
     public override Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
     {
         CheckOwner();
-        return owner.Story.Follow(
-            query, CallKind.Read, () => base.QueryAsync(query, consistency, cancellationToken), consistency == Consistency.Serializable);
+        var kind = consistency == Consistency.Serializable ? CallKind.SerializableRead : CallKind.Read;
+        return owner.Story.Follow(query, kind, () => base.QueryAsync(query, consistency, cancellationToken));
     }
 
     public override IAsyncEnumerable<StoreChanges> WatchAsync(

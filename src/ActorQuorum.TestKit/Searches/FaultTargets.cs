@@ -1,0 +1,73 @@
+using ActorQuorum.TestKit.Cluster.UserCode;
+using static ActorQuorum.TestKit.Cluster.UserCode.CallKind;
+using static ActorQuorum.TestKit.Searches.CallMoment;
+using static ActorQuorum.TestKit.Searches.FaultEffect;
+
+namespace ActorQuorum.TestKit.Searches;
+
+/// <summary>A moment at a call site, with the number of times that it occurred in the run without faults.</summary>
+internal readonly record struct FaultTarget(CallSite Site, CallMoment Moment, int Count);
+
+/// <summary>
+/// The endless order in which one effect visits the call sites. Each pass has all primary targets, where the effect most often reveals a
+/// bug, followed by the next few of the other targets, so that a library's many calls cannot crowd out the application's own.
+/// </summary>
+internal sealed class FaultTargets
+{
+    /// <summary>A library's call that is this frequent follows the application's work, as the commit of a projection does.</summary>
+    private const int MinRecurringCalls = 4;
+
+    private readonly List<FaultTarget> _primary = [];
+    private readonly List<FaultTarget> _secondary = [];
+
+    public FaultTargets(FaultEffect effect, IEnumerable<SiteCalls> survey)
+    {
+        foreach (var calls in survey)
+        {
+            foreach (var moment in Enum.GetValues<CallMoment>())
+            {
+                var target = new FaultTarget(calls.Site, moment, moment == Before ? calls.Started : calls.Succeeded);
+                if (target.Count == 0) continue;
+                var isPrimary = IsPrimary(effect, calls.Site.Kind, moment);
+                if (isPrimary && IsWork(calls)) _primary.Add(target);
+                else if (isPrimary || IsSecondary(effect, calls.Site.Kind, moment)) _secondary.Add(target);
+            }
+        }
+
+        _secondary = [.. _secondary.OrderByDescending(target => target.Site.IsForApplication)];
+    }
+
+    public int PerPass => _primary.Count + SecondaryPerPass;
+
+    private int SecondaryPerPass => Math.Min(_secondary.Count, Math.Max(2, _primary.Count / 2));
+
+    public FaultTarget this[int index]
+    {
+        get
+        {
+            var (pass, position) = Math.DivRem(index, PerPass);
+            return position < _primary.Count
+                ? _primary[position]
+                : _secondary[((pass * SecondaryPerPass) + position - _primary.Count) % _secondary.Count];
+        }
+    }
+
+    public static bool IsWork(SiteCalls calls) =>
+        calls.Site.IsForApplication || (calls.Site.Kind == Write && calls.Started >= MinRecurringCalls);
+
+    private static bool IsPrimary(FaultEffect effect, CallKind kind, CallMoment moment) => (effect, kind, moment) is
+        (DropResponses or DropAllResponses, Write, Before) // a retry that is not idempotent
+        or (DropRequests, Write or Read, Before) // an error that is ignored, or that ends a loop
+        or (Kill, Write, Before or After) or (Stop, Write, After) // two steps that are not atomic
+        or (Pause, Write, Before) or (Pause, Read or SerializableRead or CallKind.Lock, After) // a decision from outdated facts
+        or (Disconnect, CallKind.Lock, After) or (Disconnect, Write, Before) // work that continues without its lock
+        or (DisconnectWithNode, SerializableRead or Watch, After) // outdated data that is taken for current
+        or (Outage, not Lease, Before);
+
+    private static bool IsSecondary(FaultEffect effect, CallKind kind, CallMoment moment) => (effect, kind, moment) is
+        (DropAllResponses, CallKind.Lock, Before)
+        or (DropRequests, _, Before)
+        or (Kill or Stop or Pause, not Lease, Later)
+        or (Disconnect, Read or SerializableRead or Watch, Before)
+        or (DisconnectWithNode, Read or Write or CallKind.Lock, After);
+}
