@@ -26,6 +26,9 @@ internal enum Defects
     MissedErasedEvents = 2,
 }
 
+/// <summary>An erased event whose only copy is in a batch that a process is still handling.</summary>
+internal readonly record struct ErasedInBatch(string ProcessId, long Offset);
+
 /// <summary>
 /// One cluster's knowledge of a projection. The offsets can be in a store that no tool reaches. So the programs copy their position here,
 /// and an operator leaves an <i>order</i> here, which they carry out.
@@ -68,6 +71,9 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
 
     /// <summary>They stay until an operator rebuilds or accepts the read model.</summary>
     public Defects Defects { get; init; }
+
+    /// <summary>Each becomes <see cref="Defects.MissedErasedEvents"/> if its process ends before the batch is committed.</summary>
+    public IReadOnlyList<ErasedInBatch> ErasedInBatches { get; init; } = [];
 
     public SlotAccount Account { get; private init; }
 
@@ -161,6 +167,13 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         }
     }
 
+    /// <summary>Forgets erased events whose batches have ended, and records a defect unless those batches were committed.</summary>
+    public Registration Settle(Func<ErasedInBatch, bool> hasEnded, bool isCommitted) => this with
+    {
+        ErasedInBatches = [.. ErasedInBatches.Where(erased => !hasEnded(erased))],
+        Defects = !isCommitted && ErasedInBatches.Any(hasEnded) ? Defects | Defects.MissedErasedEvents : Defects,
+    };
+
     /// <summary>Returns false if somebody else has changed the registration since it was read. An equal one is not sent.</summary>
     public async Task<bool> TryReplaceAsync(Registration next, CancellationToken cancellationToken)
     {
@@ -189,7 +202,9 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         for (var i = 0; i < skipped.Length; i++) skipped[i] = reader.Number();
         if (!reader.IsAtEnd) registration = registration with { OffsetsIn = reader.Number(), CopyErasures = reader.Number() };
         if (!reader.IsAtEnd) registration = registration with { Defects = (Defects)reader.Number() };
-        return registration with { Skipped = skipped };
+        var erased = new ErasedInBatch[reader.IsAtEnd ? 0 : reader.Count()];
+        for (var i = 0; i < erased.Length; i++) erased[i] = new(reader.Text(), reader.Number());
+        return registration with { Skipped = skipped, ErasedInBatches = erased };
     }
 
     private byte[] Encode()
@@ -198,6 +213,9 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         writer.Number(Order).Number(OrderedIn).Text(Target?.ToString() ?? "");
         writer.Number(AcceptedLosses).Number(Begun.RaftId).Number(Begun.Erasures).Number(Skipped.Count);
         foreach (var offset in Skipped) writer.Number(offset);
-        return writer.Number(OffsetsIn).Number(CopyErasures).Number((int)Defects).Written.ToArray();
+        writer.Number(OffsetsIn).Number(CopyErasures).Number((int)Defects);
+        if (ErasedInBatches.Count > 0) writer.Number(ErasedInBatches.Count);
+        foreach (var (processId, offset) in ErasedInBatches) writer.Text(processId).Number(offset);
+        return writer.Written.ToArray();
     }
 }

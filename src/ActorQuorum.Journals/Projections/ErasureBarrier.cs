@@ -26,9 +26,6 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
 
     public SortedSet<string> Overtaken { get; } = new(StringComparer.Ordinal);
 
-    public static Task RecordDefectAsync(JournalPart part, string name, CancellationToken stop) =>
-        Registration.ChangeAsync(part, name, now => now with { Defects = now.Defects | Defects.MissedErasedEvents }, stop);
-
     public async Task WaitAsync(JournalPart part, CancellationToken stop)
     {
         var projections = await FindLastOffsetsAsync(part, stop).AnyContext();
@@ -51,11 +48,14 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     {
         foreach (var (stored, last) in await FindLastOffsetsAsync(part, stop).AnyContext())
         {
+            if (last == 0) continue;
             var batches = stored.Name == _caller?.Plan.Name ? [_caller] : RunningBatch.FindBlocked(router, stored.Name);
-            if (last == 0 || batches.Any(batch => batch.TryMarkErased(part, persistenceId, last))) continue;
+            var holder = batches.FirstOrDefault(batch => batch.Contains(persistenceId, last));
+            if (holder is not null && await holder.TryMarkErasedAsync(part, persistenceId, last, stop).AnyContext()) continue;
             if (!(await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext()).Slot.Needs(_id, last)) continue;
             Overtaken.Add(stored.Name);
-            await RecordDefectAsync(part, stored.Name, stop).AnyContext();
+            await Registration.ChangeAsync(part, stored.Name, now => now with { Defects = now.Defects | Defects.MissedErasedEvents }, stop)
+                .AnyContext();
         }
     }
 

@@ -61,7 +61,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
 
             // An operator who only lifts a stop may not know of a gap.
             if (target is not null || stored.Halt == Halt.None) next = next with { AcceptedLosses = stored.Account.Losses };
-            if (target is not null || stored.Halt != Halt.ByOperator) next = next with { Defects = Defects.None };
+            if (target is not null || stored.Halt != Halt.ByOperator) next = next with { Defects = Defects.None, ErasedInBatches = [] };
             if (!stored.Exists) next = next with { Begun = (stored.RaftId, 0) };
 
             // All deleted events stay until a program names its query and its limit.

@@ -89,6 +89,10 @@ internal sealed class ProjectionFolder
 
     public bool IsIdle => HasOnlyClaims && Claims.TrueForAll(claim => claim.Slices.Count == 0);
 
+    /// <summary>How far the store's revision has advanced since the offsets were last written, or zero if there are none.</summary>
+    public long RevisionsSinceOffsets =>
+        _revision - GetEntries(OffsetPrefix).Select(entry => entry.ModRevision).DefaultIfEmpty(_revision).Max();
+
     private string ClaimPrefix => $"{Path}running/";
 
     private string SourceKey => $"{Path}source";

@@ -31,7 +31,7 @@ internal sealed class ProjectionProcess
         _workers = workers;
         _timeToLive = timeToLive;
         _rollbacks = new(plan);
-        _crew = new(plan with { HandleAsync = _rollbacks.HandleAsync }, _changed.Set);
+        _crew = new(plan with { HandleAsync = _rollbacks.HandleAsync, ProcessId = _id }, _changed.Set);
         Status = new(plan, _crew, _id);
     }
 
@@ -53,6 +53,8 @@ internal sealed class ProjectionProcess
                 break;
         if (folder is null) return;
         _rollbacks.Start();
+        _rollbacks.WarnOfEarlierSkip(folder);
+        if (folder.HasOlderReplica) await WaitForOlderReplicasAsync(folder, stop).AnyContext();
         var count = _workers.ToString(CultureInfo.InvariantCulture);
         await new LeasedKey(_plan.Store, folder.ProcessPrefix + _id, count, _timeToLive, Scheduler.Time)
         {
@@ -63,6 +65,28 @@ internal sealed class ProjectionProcess
                 await WorkAsync(folder, lease, stop, aborted.Token).AnyContext();
             },
         }.KeepAsync(stop).AnyContext();
+    }
+
+    /// <summary>A replica that may not work must not store its key yet, because the others would deal slices to it.</summary>
+    private async Task WaitForOlderReplicasAsync(ProjectionFolder folder, CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
+        {
+            if (await TryAsync(ReadAsync).AnyContext() && !Status.WaitsForOlderReplicas) return;
+            _begun.TrySetResult();
+            await Task.Delay(s_period, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        async Task ReadAsync()
+        {
+            var clusters = (await _plan.Journal.GetViewAsync(stop).AnyContext()).Parts.Length;
+            folder = await folder.ReadAgainAsync(stop).AnyContext();
+            Status.OnRead(folder, clusters);
+            foreach (var registrar in Status.Registrars) registrar.Poll(folder, reports: false, stop);
+
+            // The first cluster has the query, and the others may be down.
+            await Status.Registrars[0].Round.AnyContext();
+        }
     }
 
     private async Task WorkAsync(ProjectionFolder folder, long lease, CancellationToken stop, CancellationToken lost)

@@ -36,6 +36,9 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     /// <summary>Beside an older replica, a registration must first show that the query is unchanged.</summary>
     public bool MayWork => (!_hasOlderReplica || Registrations.Any()) && Halt is null && !HasOrder;
 
+    /// <summary>Whether this replica has another query than a replica that is too old to follow such a change.</summary>
+    public bool WaitsForOlderReplicas => _hasOlderReplica && Registrations.Any(stored => stored.Exists && stored.Slot.Tag != plan.Tag);
+
     /// <summary>The problem that the other processes and the operator learn from this one.</summary>
     public ProjectionProblem? OwnProblem => Halt
         ?? crew.Workers.Select(worker => worker.Problem).FirstOrDefault(problem => problem is not null)
@@ -63,7 +66,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         }
     }
 
-    private ProjectionProblem? OtherQuery => _hasOlderReplica && Registrations.Any(stored => stored.Exists && stored.Slot.Tag != plan.Tag)
+    private ProjectionProblem? OtherQuery => WaitsForOlderReplicas
         ? new("A replica with a different query waits until no replica has an older ActorQuorum version. Finish or revert the deploy.")
         : null;
 

@@ -55,7 +55,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             {
                 _batch = [];
                 _registrations.Clear();
-                await _batches.Running.ReportDroppedAsync(abort).AnyContext();
+                await _batches.Running.SettleAsync(isDropping: true, abort).AnyContext();
                 await WorkAsync(stop, abort).AnyContext();
             }
 #pragma warning disable CA1031 // The handler can throw anything.
@@ -70,7 +70,9 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             await _pauses.PauseAsync(stop).AnyContext();
         }
 
-        await _batches.Running.ReportDroppedAsync(abort).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        // An aborted batch has cancelled both tokens.
+        using var timeout = new CancellationTokenSource(plan.Store.Leases.LeaveTimeout, Scheduler.Time);
+        await _batches.Running.SettleAsync(isDropping: true, timeout.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private static string Describe(FoundEvent found) =>
@@ -151,6 +153,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             if (!await _batches.TryRunAsync(_batch, offsets, positions, abort).AnyContext()) continue;
             done += next.Count;
             _batch = [];
+            await _batches.Running.SettleAsync(isDropping: false, abort).AnyContext();
             Problem = null;
             _pauses.Reset();
             Volatile.Write(ref _progressedAt, Scheduler.Time.GetTimestamp());

@@ -12,6 +12,13 @@ namespace ActorQuorum.Journals.Projections;
 /// </summary>
 internal sealed class RollbackGuard(ProjectionPlan plan)
 {
+    /// <summary>More than writes add between two commits of a projection, and less than a start from copies usually skips.</summary>
+    private const long MinSkippedRevisions = 500_000_000;
+
+    private const string StartedFromCopies =
+        "Its cluster has started from copied data directories since the offsets were last stored. If those files came from a backup, "
+        + "rebuild the read model, because it may contain lost events. After a plain move, nothing is wrong.";
+
     /// <summary>By cluster, the highest offset that this process has passed to the handler or has found stored.</summary>
     private readonly ConcurrentDictionary<int, long> _reached = [];
 
@@ -25,6 +32,14 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
         plan.Journal.Current?.Parts.Select(part => part.Unqueued).Append(plan.Store).Max(store => store.Gateway.Stay?.RolledBackAt);
 
     public void Start() => _resolvedAt = Scheduler.Time.GetTimestamp();
+
+    /// <summary>A new process has seen nothing, so it cannot tell restored files from moved ones. The operator can.</summary>
+    public void WarnOfEarlierSkip(ProjectionFolder folder)
+    {
+        var isSameCluster = folder.Source?.RaftId == folder.RaftId;
+        if (isSameCluster && !plan.ContinuesAfterRestore && folder.RevisionsSinceOffsets > MinSkippedRevisions)
+            plan.Failed?.Invoke(new(StartedFromCopies));
+    }
 
     /// <summary>Records the events, and passes them to the projection's handler.</summary>
     public Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> events, StoreTransaction writes, CancellationToken stop)

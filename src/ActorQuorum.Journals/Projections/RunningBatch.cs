@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 
@@ -7,17 +8,21 @@ namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
 /// The events that one worker is handling. An erasure in the same process cannot wait for them, because the handler may be awaiting that
-/// erasure. The worker then holds the only copy, and reports a defect if it does not commit it.
+/// erasure. The worker then holds the only copy of an event, so the registration notes that until the batch is committed. If the
+/// batch fails or its process ends instead, the note becomes a defect.
 /// </summary>
 internal sealed class RunningBatch(ProjectionPlan plan)
 {
+    /// <summary>Keeps a registration within its size limit. A further erasure reports that it has overtaken the projection.</summary>
+    private const int MaxNotes = 1000;
+
     /// <summary>A handler that succeeds or fails within this time is waited for, including its retries.</summary>
     private static readonly TimeSpan s_blockedAfter = TimeSpan.FromSeconds(1);
 
     private static readonly ConditionalWeakTable<JournalRouter, ConcurrentDictionary<RunningBatch, string>> s_running = [];
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<(string Id, long Offset), JournalPart> _erased = [];
+    private readonly Dictionary<(string Id, long Offset), (JournalPart Part, bool IsCommitted)> _erased = [];
     private List<FoundEvent> _events = [];
     private long _startedAt;
 
@@ -40,7 +45,8 @@ internal sealed class RunningBatch(ProjectionPlan plan)
         s_running.GetOrCreateValue(plan.Journal).TryRemove(this, out _);
         lock (_gate)
         {
-            if (isCommitted) _events.ForEach(found => _erased.Remove((found.PersistenceId, found.Offset)));
+            foreach (var key in isCommitted && _erased.Count > 0 ? _events.Select(found => (found.PersistenceId, found.Offset)) : [])
+                if (_erased.TryGetValue(key, out var erased)) _erased[key] = (erased.Part, IsCommitted: true);
             _events = [];
         }
     }
@@ -50,21 +56,44 @@ internal sealed class RunningBatch(ProjectionPlan plan)
         lock (_gate) return _events.Exists(found => found.Offset == offset && found.PersistenceId == id);
     }
 
-    /// <summary>Returns false if the batch does not contain the event.</summary>
-    public bool TryMarkErased(JournalPart part, string id, long offset)
+    /// <summary>Notes that an event is about to be erased. Returns false if the batch does not contain the event.</summary>
+    public async Task<bool> TryMarkErasedAsync(JournalPart part, string id, long offset, CancellationToken stop)
     {
+        var note = new ErasedInBatch(plan.ProcessId, offset);
+        var isNoted = false;
+        await Registration.ChangeAsync(part, plan.Name, AddNote, stop).AnyContext();
         lock (_gate)
         {
-            if (!Contains(id, offset)) return false;
-            _erased[(id, offset)] = part;
-            return true;
+            if (isNoted && Contains(id, offset))
+            {
+                _erased[(id, offset)] = (part, IsCommitted: false);
+                return true;
+            }
+        }
+
+        // The batch has ended meanwhile, so the caller decides from the projection's offsets.
+        await RemoveNoteAsync(part, offset, isCommitted: true, stop).AnyContext();
+        return false;
+
+        Registration AddNote(Registration stored)
+        {
+            isNoted = stored.ErasedInBatches.Count < MaxNotes;
+            return isNoted ? stored with { ErasedInBatches = [.. stored.ErasedInBatches.Union([note])] } : stored;
         }
     }
 
-    /// <summary>Records a defect if the worker has dropped erased events. No batch may be running.</summary>
-    public async Task ReportDroppedAsync(CancellationToken abort)
+    /// <summary>Removes the notes of committed events. No batch may be running.</summary>
+    /// <param name="isDropping">Whether the worker discards the events that it has read, which makes the other notes a defect.</param>
+    /// <param name="abort">Stops the work.</param>
+    public async Task SettleAsync(bool isDropping, CancellationToken abort)
     {
-        foreach (var part in _erased.Values.Distinct()) await ErasureBarrier.RecordDefectAsync(part, plan.Name, abort).AnyContext();
-        _erased.Clear();
+        foreach (var (key, (part, isCommitted)) in _erased.Where(erased => isDropping || erased.Value.IsCommitted).ToList())
+        {
+            await RemoveNoteAsync(part, key.Offset, isCommitted, abort).AnyContext();
+            _erased.Remove(key);
+        }
     }
+
+    private Task RemoveNoteAsync(JournalPart part, long offset, bool isCommitted, CancellationToken stop) => Registration.ChangeAsync(
+        part, plan.Name, stored => stored.Settle(note => note == new ErasedInBatch(plan.ProcessId, offset), isCommitted), stop);
 }

@@ -51,6 +51,67 @@ public sealed class ProjectionGuardTests : ProjectionRig
         Warnings.ShouldContain(warning => warning.Contains("erased before"));
     });
 
+    [Theory]
+    [InlineData("finishes")]
+    [InlineData("is stopped")]
+    [InlineData("crashes")]
+    public void An_erasure_beside_a_blocked_handler_is_reported_unless_the_handler_finishes(string replica) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(batch => Task.Delay(TimeSpan.FromSeconds(60), batch.Services.GetRequiredService<TimeProvider>()));
+        Host.Run(program => new JournalAdmin(program.Services.GetRequiredService<ActorSystem>()).EraseAsync("a"))
+            .OvertakenProjections.ShouldBeEmpty();
+
+        if (replica == "finishes") Cluster.RunFor(TimeSpan.FromSeconds(60));
+        if (replica == "is stopped") Cluster.Stop(Host);
+        else Cluster.Crash(Host);
+        Cluster.RunFor(TimeSpan.FromSeconds(45));
+        Start(AppendAsync);
+
+        if (replica == "finishes") ShouldBe(HealthStatus.Healthy);
+        else ShouldBe(HealthStatus.Unhealthy, "erased before");
+    });
+
+    [Fact]
+    public void A_changed_query_takes_no_slices_from_an_older_replica() => Run(() =>
+    {
+        const string Folder = "akka-projections/view/";
+        Start(AppendAsync, tag: "red");
+        Cluster.Stop(Host);
+        Cluster.RunFor(TimeSpan.FromSeconds(5));
+        Cluster.Run(program => program.Store.CommitAsync(
+            new StoreTransaction().Put($"{Folder}processes/older", "1").Put($"{Folder}running/older", "0-1023\n")));
+        Write(Record("a", 1, count: 1));
+
+        Start(AppendAsync);
+
+        Cluster.Run(program => program.Store.RangeAsync(StoreRange.StartingWith($"{Folder}processes/"))).Count.ShouldBe(1);
+        ShouldBe(HealthStatus.Degraded, "older ActorQuorum version");
+        Cluster.Run(program => program.Store.CommitAsync(
+            new StoreTransaction().Delete($"{Folder}processes/older").Delete($"{Folder}running/older")));
+        Cluster.RunUntil(() => Batches.Count > 0, "the new replica works");
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_replica_that_starts_after_a_start_from_copied_files_warns_once(bool areCopies) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(AppendAsync);
+        Cluster.Crash(Host);
+        Cluster.Crash(Cluster.Nodes[0]);
+        Cluster.Nodes[0].HasCopiedFiles = areCopies;
+        Cluster.Restart(Cluster.Nodes[0]);
+        Cluster.RunFor(TimeSpan.FromSeconds(20));
+
+        Start(AppendAsync);
+        Start(AppendAsync);
+
+        Warnings.Count(warning => warning.Contains("copied data directories")).ShouldBe(areCopies ? 1 : 0);
+        ShouldBe(HealthStatus.Healthy);
+    });
+
     [Fact]
     public void A_full_journal_with_a_projection_does_not_prevent_an_erasure() => Run(
         seed => new(1, seed, node => node with { Log = node.Log with { DiskQuotaBytes = 1_000_000 } }), () =>

@@ -207,7 +207,7 @@ internal sealed class ProjectionOrderSearch(Random random, QuorumStore store, Mo
             var last = (await _fleet.WriteAsync(tag: "t"))[^1];
             written.SetResult(last);
             await PassAsync(2);
-            RunningBatch.FindBlocked(router, Name).Single().TryMarkErased(router.Current!.Parts[0], last.Id, offset: 1).ShouldBeFalse();
+            RunningBatch.FindBlocked(router, Name).Single().Contains(last.Id, offset: 1).ShouldBeFalse();
             var erasing = journal.EraseAsync(last.Id, router);
             await WithinAsync(4, () => erasing.IsCompletedSuccessfully, () => "an erasure must not wait for a handler that awaits it");
             erased.SetResult();
