@@ -34,6 +34,8 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
     /// <summary>By default, a replica that has crashed is listed for this long.</summary>
     private static readonly TimeSpan s_suspicion = TimeSpan.FromSeconds(10);
 
+    private static readonly TimeSpan s_slowRouteMemory = TimeSpan.FromMinutes(1);
+
     private static readonly TimeSpan s_moment = TimeSpan.FromMilliseconds(200);
 
     private readonly Lock _gate = new();
@@ -46,6 +48,7 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
     private volatile byte _recentErrors;
     private long _failedAt;
     private long _seenAt;
+    private long _slowResponseAt;
     private volatile bool _hasFailed;
     private volatile bool _hasNoConnection;
     private volatile bool _isDirect;
@@ -62,6 +65,12 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 
     /// <summary>Whether it is suspect because connecting has failed. A replica that is only silent may be serving a slow route.</summary>
     public bool IsUnreachable => _hasNoConnection && IsSuspect;
+
+    public bool HasRecentError => _recentErrors != 0;
+
+    /// <summary>Whether a silence has recently ended with a response, which shows that the replica was slow and not hung.</summary>
+    public bool ServesSlowRoute =>
+        Volatile.Read(ref _slowResponseAt) is not 0 and var respondedAt && Scheduler.Time.GetElapsedTime(respondedAt) < s_slowRouteMemory;
 
     public bool WasJustSeen => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _seenAt)) < s_moment;
 
@@ -107,6 +116,7 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
         lock (_gate) _recentErrors = unchecked((byte)((_recentErrors << 1) | (isError ? 1 : 0)));
         if (response.StatusCode is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests)
             Volatile.Write(ref _recoversAtAnswer, Answers + 1 + RecentResponses);
+        if (_hasFailed && !_hasNoConnection) Volatile.Write(ref _slowResponseAt, Scheduler.Time.GetTimestamp());
         Volatile.Write(ref _seenAt, Scheduler.Time.GetTimestamp());
         Interlocked.Increment(ref _answers);
         _hasFailed = false;

@@ -56,8 +56,11 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         if (!target.IsSuspect && !target.IsFailing) return false;
         var peers = others.ToList();
         if (target.IsUnreachable) return peers.Exists(peer => !peer.IsUnreachable);
-        if (target.IsSuspect && peers.Exists(peer => !peer.IsSuspect && !peer.IsFailing)) return true;
+        if (target.IsSuspect && peers.Exists(CanTakeOver)) return true;
         return target.IsFailing && peers.Exists(peer => !peer.IsFailing && !peer.IsUnreachable) && !target.TryTakeTurn(peers);
+
+        // A peer with errors may be quick only because it fails on the slow route.
+        bool CanTakeOver(ReplicaAddress peer) => !peer.IsSuspect && !peer.IsFailing && !(target.ServesSlowRoute && peer.HasRecentError);
     }
 
     /// <summary>Waits for a request. Returns true instead if it can be repeated, and its replica's machine is gone.</summary>

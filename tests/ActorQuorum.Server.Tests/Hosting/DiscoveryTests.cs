@@ -250,8 +250,13 @@ public sealed class DiscoveryTests
         (await CountCallsAsync(silentReplicas: 2, call => new(call % 5 == 0 ? HttpStatusCode.NotFound : HttpStatusCode.OK)))
             .ShouldBe([60, 0, 0]);
 
+    [Fact]
+    public async Task A_replica_that_fails_on_one_slow_route_does_not_get_the_calls_of_those_that_serve_it() =>
+        (await CountCallsAsync(silentReplicas: 2, call => new(call % 4 == 1 ? HttpStatusCode.NotFound : HttpStatusCode.OK), areSlow: true))
+            .First().ShouldBeInRange(20, 21);
+
     /// <summary>Makes 60 calls to three fake replicas. The first responds as given, and the next ones count as silent.</summary>
-    private static async Task<int[]> CountCallsAsync(int silentReplicas, Func<int, HttpResponseMessage> respond)
+    private static async Task<int[]> CountCallsAsync(int silentReplicas, Func<int, HttpResponseMessage> respond, bool areSlow = false)
     {
         string[] urls = [.. Enumerable.Range(0, 3).Select(_ => $"http://{Loopback.FreeAddress()}")];
         await using var served = await ServedNode.StartAsync();
@@ -270,6 +275,13 @@ public sealed class DiscoveryTests
                 return index == 0 ? respond(calls[0]) : new();
             }),
         });
+        foreach (var url in areSlow ? urls.Skip(1) : [])
+        {
+            using var lateResponse = new HttpResponseMessage();
+            reachability.Of(new(url)).Suspect(isUnreachable: false);
+            reachability.Of(new(url)).OnAnswered(lateResponse);
+        }
+
         for (var i = 0; i < 60; i++)
         {
             foreach (var url in urls.Skip(1).Take(silentReplicas)) reachability.Of(new(url)).Suspect(isUnreachable: false);
