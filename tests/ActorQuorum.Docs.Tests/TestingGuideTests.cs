@@ -34,6 +34,30 @@ public sealed class TestingGuideTests
         RunWith(versions[0], versions[1]);
     }
 
+    /// <summary>The other test projects are optimized, whereas examples are compiled like a user's Debug build.</summary>
+    [Fact]
+    public void In_a_Debug_build_each_caller_of_a_helper_is_a_call_site() => ExampleTest.Run("""
+        using ActorQuorum.TestKit.Cluster;
+        using ActorQuorum.TestKit.Searches;
+        using Xunit;
+
+        public class OrderTests
+        {
+            [Fact]
+            public void Two_steps_are_two_sites() => FaultSearch.Run((cluster, faults) =>
+            {
+                cluster.StartProgram("shop", async program =>
+                {
+                    await SaveAsync(program, "paid");
+                    await SaveAsync(program, "sent");
+                });
+                faults.Run();
+            }, new() { Seeds = 1, Faults = SearchFaults.None, OnPassed = summary => Assert.Equal(2, summary.CallSites) });
+
+            private static async Task SaveAsync(ProgramContext program, string state) => await program.Store.PutAsync("order", state);
+        }
+        """);
+
     [Fact]
     public void The_actor_test_finds_the_double_booking_and_passes_after_the_fix()
     {

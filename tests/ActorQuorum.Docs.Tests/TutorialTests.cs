@@ -8,6 +8,7 @@ public sealed class TutorialTests
     private const int WebProgram = 1;
     private const int Test = 2;
     private const int FixedSeats = 3;
+    private const int Search = 4;
 
     private readonly List<string> _files =
         [.. new Page("docs/start/tutorial.md").Blocks.Where(block => block.IsPartOfProject).Select(block => block.Text)];
@@ -19,5 +20,13 @@ public sealed class TutorialTests
         RunTest(FixedSeats);
     }
 
-    private void RunTest(int seats) => ExampleTest.Run(_files[WebProgram], _files[seats], _files[Test]);
+    [Fact]
+    [Trait("Length", "medium")]
+    public void The_search_finds_the_bug_and_passes_after_the_fix()
+    {
+        Should.Throw<Exception>(() => RunTest(FaultySeats, Search)).InnerException.ShouldBeOfType<SingleException>();
+        RunTest(FixedSeats, Search);
+    }
+
+    private void RunTest(int seats, int test = Test) => ExampleTest.Run(_files[WebProgram], _files[seats], _files[test]);
 }

@@ -87,7 +87,11 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         _counts[(site, hasSucceeded)] = earlierCalls + 1;
         if (hasSucceeded) calls.Succeeded = Math.Max(calls.Succeeded, earlierCalls + 1);
         else calls.Started = Math.Max(calls.Started, earlierCalls + 1);
-        var due = _pending.Find(fault => (fault.Moment != CallMoment.Before) == hasSucceeded && earlierCalls >= fault.SkippedCalls
+
+        // Faults delay the work, so a site may no longer reach the number of calls that it had without faults.
+        var isOverdue = Coverage.Faults.Count > 0 && _faultsEnd - cluster.Now < search.Options.Duration / 2;
+        var due = _pending.Find(fault => (fault.Moment != CallMoment.Before) == hasSucceeded
+            && (earlierCalls >= fault.SkippedCalls || isOverdue)
             && (fault.Site is null ? search.Planner?.IsSurveyed(site) == false : fault.Site == site));
         if (due is not null) Trigger(due, program, site);
     }

@@ -42,11 +42,12 @@ public sealed class SearchSummary
     /// <summary>How often a running program lost a lock, including the lock of a leader service.</summary>
     public int LostLocks { get; private set; }
 
-    /// <summary>The number of distinct places from which the programs called the cluster.</summary>
+    /// <summary>The number of places from which the programs called the cluster, apart from a library's own leases.</summary>
     public int CallSites => _isHit.Count;
 
     /// <summary>The call sites at which no fault began. Each has an example of its call, and its file and line if they are known.</summary>
-    public IReadOnlyList<string> MissedCallSites => [.. _isHit.Where(site => !site.Value).Select(site => $"{site.Key}")];
+    public IReadOnlyList<string> MissedCallSites =>
+        [.. _isHit.Where(site => !site.Value).OrderByDescending(site => site.Key.IsForApplication).Select(site => $"{site.Key}")];
 
     /// <summary>Reasons not to trust the result, each with its remedy.</summary>
     public IReadOnlyList<string> Warnings => [.. ListWarnings()];
@@ -73,7 +74,8 @@ public sealed class SearchSummary
         Seeds++;
         if (seed.Faults.Count == 0) SeedsWithoutFault++;
         foreach (var kind in seed.Faults.Select(fault => fault.Effect.GetKind())) _faults[kind] = _faults.GetValueOrDefault(kind) + 1;
-        foreach (var calls in seed.Sites) _isHit[calls.Site] = calls.IsHit || _isHit.GetValueOrDefault(calls.Site);
+        foreach (var calls in seed.Sites.Where(calls => calls.Site.IsForApplication || calls.Site.Kind != CallKind.Lease))
+            _isHit[calls.Site] = calls.IsHit || _isHit.GetValueOrDefault(calls.Site);
         UnknownOutcomes += seed.UnknownOutcomes;
         Timeouts += seed.Timeouts;
         LostLocks += seed.LostLocks;
@@ -94,8 +96,10 @@ public sealed class SearchSummary
     {
         if (CallSites == 0) return "no program called the cluster during faults.Run. Check that the test gives the programs some work.";
         if (_faults.Count == 0) return "no fault was injected, so only the order of tasks has varied. Check SearchOptions.Faults.";
-        if (2 * MissedCallSites.Count > CallSites)
-            return "most call sites were never hit. Raise SearchOptions.Seeds, or Duration if the programs reach those sites late.";
+
+        var ownSites = _isHit.Where(site => site.Key.IsForApplication).ToList();
+        if (2 * ownSites.Count(site => !site.Value) > ownSites.Count)
+            return "most of your call sites were never hit. Raise SearchOptions.Seeds, or Duration if the programs reach them late.";
 
         var canTimeOut = (_options.Faults & (SearchFaults.Partitions | SearchFaults.LostAnswers)) != 0;
         if (!canTimeOut || UnknownOutcomes + Timeouts > 0) return null;

@@ -49,6 +49,38 @@ public sealed class SearchTests(ITestOutputHelper output)
     }, Quick with { Timeout = default }).Message.ShouldContain(
         "ann holds the lock 'stock', and waits for the lock 'prices'\nbob holds the lock 'prices', and waits for the lock 'stock'");
 
+    [Fact]
+    public void A_cancellation_names_its_line() => Fail(Alone(async program =>
+    {
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1), program.Time);
+        await Task.Delay(TimeSpan.FromSeconds(2), program.Time, timeout.Token);
+    })).Message.Split('\n')[0].ShouldMatch("TaskCanceledException was thrown at .*SearchTests.cs:line ");
+
+    [Fact]
+    public void A_polling_loop_does_not_push_earlier_calls_out_of_the_report()
+    {
+        var report = Fail(Alone(async program =>
+        {
+            await program.Store.PutAsync("request", "sent");
+            while (await program.Store.GetAsync("reply") is null)
+            {
+                await program.Store.PutAsync("alive", "yes");
+                await Task.Delay(TimeSpan.FromSeconds(0.1), program.Time);
+            }
+        }), Quick with { Timeout = default }).Message;
+
+        report.ShouldContain("put 'request'");
+        report.ShouldMatch(@"… \d\d more lines like those above");
+        report.Split("get 'reply'").Length.ShouldBeLessThan(5);
+    }
+
+    internal static SearchSummary Summarize(Action<SimulatedCluster, SeededFaults> test, SearchOptions options)
+    {
+        SearchSummary? summary = null;
+        FaultSearch.Run(test, options with { OnPassed = passed => summary = passed });
+        return summary.ShouldNotBeNull();
+    }
+
     internal static SimulationFailedException Fail(Action<SimulatedCluster, SeededFaults> test, SearchOptions? options = null) =>
         Should.Throw<SimulationFailedException>(() => FaultSearch.Run(test, options ?? Quick));
 

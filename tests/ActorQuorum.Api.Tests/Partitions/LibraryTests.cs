@@ -1,0 +1,97 @@
+using System.Net;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Hosting;
+using ActorQuorum.TestKit.Searches;
+using Microsoft.Extensions.DependencyInjection;
+using Polly;
+using static ActorQuorum.Api.Tests.Partitions.SearchTests;
+
+namespace ActorQuorum.Api.Tests.Partitions;
+
+/// <summary>Common libraries work in a search, or its message names the line to change.</summary>
+public sealed class LibraryTests
+{
+    private static readonly Uri s_address = new("http://rates.test/");
+
+    [Fact]
+    public void The_standard_resilience_handler_retries_with_seeded_jitter() => FaultSearch.Run(Alone(async program =>
+    {
+        var server = new FakeServer(program.Time) { Failures = 2 };
+        var http = await StartClientAsync(program, server, client => client.AddStandardResilienceHandler());
+        await program.Store.PutAsync("rate", await http.GetStringAsync(s_address));
+        server.Requests.ShouldBe(3);
+    }), Quick);
+
+    [Theory]
+    [InlineData(null, 100)]
+    [InlineData(2, 2)]
+    public void The_timeout_of_a_hosts_HttpClient_expires_in_virtual_time(int? configured, int expected) => FaultSearch.Run(
+        Alone(async program =>
+        {
+            var http = await StartClientAsync(program, new(program.Time) { Latency = TimeSpan.FromHours(1) }, client =>
+            {
+                if (configured is { } seconds) client.ConfigureHttpClient(http => http.Timeout = TimeSpan.FromSeconds(seconds));
+            });
+            var start = program.Time.GetTimestamp();
+            var request = http.GetAsync(s_address);
+            (await Assert.ThrowsAsync<TaskCanceledException>(() => request)).InnerException.ShouldBeOfType<TimeoutException>();
+            program.Time.GetElapsedTime(start).TotalSeconds.ShouldBe(expected, tolerance: 0.1);
+        }), Quick);
+
+    [Fact]
+    public void Any_other_HttpClient_is_told_to_change_its_timeout() => Fail(Alone(async program =>
+    {
+        using var http = new HttpClient(new FakeServer(program.Time));
+        await http.GetAsync(s_address);
+    })).Message.Split('\n')[0].ShouldMatch(@"LibraryTests.cs:line \d+ with HttpClient.Timeout.*Timeout.InfiniteTimeSpan");
+
+    [Fact]
+    public void A_Polly_pipeline_runs_on_the_programs_clock() =>
+        FaultSearch.Run(Alone(program => RetryAsync(program, program.Time)), Quick);
+
+    [Fact]
+    public void A_Polly_pipeline_on_the_real_clock_is_told_what_to_set() => Fail(Alone(program => RetryAsync(program, time: null)))
+        .Message.Split('\n')[0].ShouldContain("new ResiliencePipelineBuilder { TimeProvider = time }");
+
+    [Fact]
+    public void Random_Shared_depends_only_on_the_seed()
+    {
+        Draw(seed: 1).ShouldBe(Draw(seed: 1));
+        Draw(seed: 1).ShouldNotBe(Draw(seed: 2));
+
+        static long Draw(ulong seed) => new SimulatedCluster(nodes: 1, seed).Run(async _ => Random.Shared.NextInt64());
+    }
+
+    private static async Task RetryAsync(ProgramContext program, TimeProvider? time)
+    {
+        var attempts = 0;
+        var pipeline = new ResiliencePipelineBuilder { TimeProvider = time }.AddRetry(new() { UseJitter = true }).Build();
+        await pipeline.ExecuteAsync(async token =>
+        {
+            if (attempts++ == 0) throw new IOException();
+            await program.Store.PutAsync("attempts", $"{attempts}", token);
+        });
+    }
+
+    private static async Task<HttpClient> StartClientAsync(ProgramContext program, FakeServer server, Action<IHttpClientBuilder> configure)
+    {
+        await program.StartHostAsync(builder =>
+            configure(builder.Services.AddHttpClient("rates").ConfigurePrimaryHttpMessageHandler(() => server)));
+        return program.Services.GetRequiredService<IHttpClientFactory>().CreateClient("rates");
+    }
+
+    private sealed class FakeServer(TimeProvider time) : HttpMessageHandler
+    {
+        public int Failures { get; init; }
+
+        public TimeSpan Latency { get; init; }
+
+        public int Requests { get; private set; }
+
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            await Task.Delay(Latency, time, cancellationToken);
+            return new(Requests++ < Failures ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK);
+        }
+    }
+}
