@@ -10,6 +10,8 @@ internal static partial class TimelineText
     private const int MaxLinesInLoop = 12;
     private const int MinCollapsedLines = 3;
 
+    private static readonly TimeSpan s_maxBriefCall = TimeSpan.FromSeconds(1);
+
     public static string Render(Timeline timeline)
     {
         var lines = timeline.Entries.SelectMany(ToLines).OrderBy(line => line.At.Number).ToList();
@@ -68,7 +70,8 @@ internal static partial class TimelineText
     {
         var isFault = entry.Kind == StoryKind.Fault;
         var lead = isFault ? $"FAULT {entry.Lane} " : $"{entry.Lane}: ";
-        if (!isFault && entry.End?.Number == entry.Start.Number + 1)
+        var isBrief = entry.End?.Number == entry.Start.Number + 1 && entry.End?.Time - entry.Start.Time < s_maxBriefCall;
+        if (!isFault && isBrief)
         {
             yield return new(entry.Start, lead + entry.Summary, false);
             yield break;
