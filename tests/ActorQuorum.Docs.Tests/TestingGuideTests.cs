@@ -27,10 +27,11 @@ public sealed class TestingGuideTests
     public void The_search_finds_both_bugs_and_passes_after_the_second_fix()
     {
         var versions = Find("fault-search", GuestList);
-        var withCompareAndSwap = Find("application-code", GuestList)[1];
+        var withCheck = versions[0].Replace(
+            "await Task.Delay", "if ($\"{entry?.Value}\".Contains(name)) return;\nawait Task.Delay", StringComparison.Ordinal);
 
-        Should.Throw<Exception>(() => ExampleTest.Run(versions[0])).Message.ShouldContain("""Actual:   ["ann"]""");
-        Should.Throw<Exception>(() => RunWith(versions[0], withCompareAndSwap)).Message.ShouldContain("""["ann", "ann", "bob"]""");
+        Should.Throw<Exception>(() => ExampleTest.Run(versions[0])).Message.ShouldContain("""Actual:   ["ann", "bob", "bob"]""");
+        Should.Throw<Exception>(() => ExampleTest.Run(withCheck)).Message.ShouldContain("""Actual:   ["bob"]""");
         RunWith(versions[0], versions[1]);
     }
 
