@@ -11,7 +11,8 @@ namespace ActorQuorum.Joining;
 
 /// <summary>
 /// Keeps the old members of a recovered or restored cluster from forming a second quorum. The member's own log decides: a join
-/// address may belong to anyone by now, so a cluster there counts only if it contains one of the stored peers.
+/// address may belong to anyone by now, so a cluster there counts only if it contains one of the stored peers. Even then it may be a
+/// restore drill, so only a response at a peer's stored address leaves a <see cref="StopMarker"/>.
 /// </summary>
 internal static class SuccessorCheck
 {
@@ -40,10 +41,21 @@ internal static class SuccessorCheck
         var clusters = await ServingCluster.FindAsync(options, addresses.Union(options.JoinAddresses), tls, cancellationToken)
             .ConfigureAwait(false);
         if (clusters.Any(cluster => cluster.Id == identity.ClusterId)) return;
+
+        // The stored addresses come first, so a drill at a join address cannot hide a successor.
         if (clusters.FirstOrDefault(IsSuccessor) is not { } successor) return;
+        var error = $"{options.Name} cannot join: its data directory {options.DataDirectory} belongs to cluster {identity.ClusterId:x}";
+        if (!addresses.Contains(successor.Address))
+        {
+            throw new DataDirectoryException(
+                $"{error}, but the join address {successor.Address} leads to cluster {successor.Id:x}, which was recovered or restored "
+                + "under the name of a peer. If that is a restore drill, stop it or remove its address from cluster.join, and start this "
+                + "node again. If it has replaced this node's cluster, keep this node stopped, because both clusters could accept writes "
+                + "(see docs/reference/recovery.md).");
+        }
+
         throw new DataDirectoryException(marker.Write(
-            $"{options.Name} cannot join: its data directory {options.DataDirectory} belongs to cluster {identity.ClusterId:x}, "
-            + $"but its peer at {successor.Address} was recovered or restored as cluster {successor.Id:x}, "
+            $"{error}, but its peer at {successor.Address} was recovered or restored as cluster {successor.Id:x}, "
             + "and both clusters could accept writes. To join the new cluster, move the data directory away, run `aq member add` there, "
             + $"and start this node. To keep the old cluster instead, stop the new one and delete {marker.Path}."));
 
