@@ -103,7 +103,8 @@ internal sealed partial class RaftCore
         Send(new RequestVoteReply(
             _options.Group, Self, request.From, Term, _options.Incarnation, request.Term, isGranted, request.IsPreVote)
         {
-            IsCopy = IsCopy,
+            IsCopy = RunsOnUnconfirmedCopy(Self),
+            IsConfirmedCopy = IsCopy && _options.IsCopyConfirmed,
         });
 
     private void OnRequestVoteReply(RequestVoteReply reply)
@@ -123,7 +124,7 @@ internal sealed partial class RaftCore
         // Count a reply only if it comes from the data directory recorded in the log. Otherwise a wiped member could vote twice.
         if (reply.Incarnation != _memberships.Latest.GetIncarnation(reply.From)) return;
         _votes[reply.From] = reply.IsGranted;
-        if (reply.IsCopy) _copies.Add(reply.From);
+        if (reply.IsCopy || reply.IsConfirmedCopy) _copies[reply.From] = reply.IsConfirmedCopy;
         else _copies.Remove(reply.From);
         CountVotes();
     }

@@ -17,8 +17,8 @@ internal sealed partial class RaftCore
     /// </summary>
     private const int ReplacementTimeouts = 4;
 
-    /// <summary>The voters whose last answer to this candidate came from a copy.</summary>
-    private readonly SortedSet<MemberId> _copies = [];
+    /// <summary>The voters whose last answer to this candidate came from a copy, and whether an operator has confirmed it.</summary>
+    private readonly SortedDictionary<MemberId, bool> _copies = [];
 
     private bool _hasLostEntries;
     private TimeSpan? _outdatedSince;
@@ -64,7 +64,7 @@ internal sealed partial class RaftCore
     {
         if (!IsCopy && _copies.Count == 0) return false;
         var members = _memberships.Latest;
-        return !members.IsQuorum(id => HasGranted(id) && !RunsOnCopy(id))
+        return !members.IsQuorum(id => HasGranted(id) && !RunsOnUnconfirmedCopy(id))
             && !(_options.IsMoving && members.IsQuorum(id => HasGranted(id) && RunsOnCopy(id)))
             && !OtherVoters().All(HasGranted);
     }
@@ -81,7 +81,9 @@ internal sealed partial class RaftCore
 
     private bool HasGranted(MemberId id) => _votes.GetValueOrDefault(id);
 
-    private bool RunsOnCopy(MemberId id) => id == Self ? IsCopy : _copies.Contains(id);
+    private bool RunsOnCopy(MemberId id) => id == Self ? IsCopy : _copies.ContainsKey(id);
+
+    private bool RunsOnUnconfirmedCopy(MemberId id) => RunsOnCopy(id) && !(id == Self ? _options.IsCopyConfirmed : _copies[id]);
 
     /// <summary>
     /// A copy is complete if a running peer has seen no process between the one that closed its files and this one, as when an operator

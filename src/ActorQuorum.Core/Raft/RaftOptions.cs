@@ -24,6 +24,9 @@ internal sealed record RaftOptions
     /// <summary>Whether the data directory is a copy, which may lack entries that this member has acknowledged.</summary>
     public bool IsCopy { get; init; }
 
+    /// <summary>Whether the operator lets this copy complete a majority. The elected leader still skips terms and revisions.</summary>
+    public bool IsCopyConfirmed { get; init; }
+
     /// <summary>
     /// The XOR of two random process ids: of the process that closed these files, and of this one. Null unless they were closed cleanly.
     /// </summary>

@@ -10,6 +10,10 @@ namespace ActorQuorum.DataDirectories;
 /// creates it again from time to time, so that older files which are copied over the directory do not match either.
 /// A copy of a whole disk matches.
 /// </summary>
+/// <remarks>
+/// An operator confirms a copy by deleting the file. A detected copy therefore gets a second file, <c>copied</c>, until it has caught up,
+/// which tells a confirmed copy from a directory that has never had a stamp.
+/// </remarks>
 internal sealed class OriginStamp
 {
     public static readonly TimeSpan RenewalPeriod = TimeSpan.FromSeconds(10);
@@ -17,6 +21,7 @@ internal sealed class OriginStamp
     private readonly Lock _gate = new();
     private readonly LocalFileSystem _files = new();
     private readonly string _prefix;
+    private readonly string _markerPath;
     private bool _isClosed;
 
     /// <summary>Renews the stamp, unless the directory is a copy.</summary>
@@ -24,7 +29,12 @@ internal sealed class OriginStamp
     {
         Path = System.IO.Path.Combine(root, "origin");
         _prefix = $"{incarnation:x16} ";
-        IsCopy = HasOtherBirth();
+        _markerPath = System.IO.Path.Combine(root, "copied");
+        var hasOtherBirth = HasOtherBirth();
+        var isMarked = HintFile.Read(_files, _markerPath) == _prefix;
+        if (hasOtherBirth && !isMarked) HintFile.TryWrite(_files, _markerPath, _prefix, isDurable: true);
+        IsCopy = hasOtherBirth || isMarked;
+        IsCopyConfirmed = isMarked && !hasOtherBirth;
         if (ReadLines() is [_, var closer] && ulong.TryParse(closer, CultureInfo.InvariantCulture, out var process) && process != 0)
             ClosedByProcess = process;
         if (!IsCopy) Renew();
@@ -33,6 +43,9 @@ internal sealed class OriginStamp
     public string Path { get; }
 
     public bool IsCopy { get; private set; }
+
+    /// <summary>Whether an earlier start has detected the copy, and an operator has deleted the stamp since.</summary>
+    public bool IsCopyConfirmed { get; }
 
     /// <summary>The id of the process that closed the directory cleanly before this start, or null.</summary>
     public ulong? ClosedByProcess { get; }
@@ -56,6 +69,7 @@ internal sealed class OriginStamp
         IsCopy = false;
         try
         {
+            _files.Delete(_markerPath);
             _files.Delete(Path);
             if (OperatingSystem.IsWindows())
             {

@@ -157,6 +157,7 @@ internal sealed class Replica(
         Members = identity.IsJoining ? [] : [.. identity.Members.Select(member => member.Id).Order()],
         IsJoining = identity.IsJoining || storage.IsReset,
         IsCopy = IsCopy,
+        IsCopyConfirmed = Origin is { IsCopyConfirmed: true },
         RestartId = Origin?.ClosedByProcess ^ peers.Process,
         IsMoving = options.PeerDialAddresses.Count > 0,
 

@@ -30,6 +30,28 @@ public sealed class OriginStampTests : IDisposable
         }
     }
 
+    [SkippableTheory]
+    [InlineData(1ul, true)]
+    [InlineData(2ul, false)]
+    public void A_copy_whose_stamp_is_deleted_stays_a_copy_until_it_has_caught_up_or_is_recovered(ulong incarnation, bool isCopy)
+    {
+        var original = new OriginStamp(_folder.FullName, incarnation: 1);
+        original.IsCopy.ShouldBeFalse("a directory that has never had a stamp is an original");
+        var backup = File.ReadAllText(original.Path);
+        Skip.If(backup.Length == 0, "The file system has no times of creation.");
+        AwaitNextFileTime(original.Path);
+        original.Close(process: 1);
+        File.WriteAllText(original.Path, backup);
+        for (var start = 0; start < 2; start++) new OriginStamp(_folder.FullName, incarnation: 1).IsCopyConfirmed.ShouldBeFalse();
+
+        File.Delete(original.Path);
+        var next = new OriginStamp(_folder.FullName, incarnation);
+
+        (next.IsCopy, next.IsCopyConfirmed).ShouldBe((isCopy, isCopy));
+        next.Renew();
+        new OriginStamp(_folder.FullName, incarnation).IsCopy.ShouldBeFalse();
+    }
+
     private static void AwaitNextFileTime(string path)
     {
         string later;

@@ -44,7 +44,10 @@ internal static class MessageGenerators
         Raft(from h in Head from a in Number from b in Number from p in Flag from t in Flag
              select new RequestVote(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b, p, t) { RestartId = (ulong)a }),
         Raft(from h in Head from a in Number from g in Flag from p in Flag
-             select new RequestVoteReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, g, p) { IsCopy = a % 2 == 1 }),
+             select new RequestVoteReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, g, p)
+             {
+                 IsCopy = a % 3 == 1, IsConfirmedCopy = a % 3 == 2,
+             }),
         Raft(Appends),
         Raft(from h in Head from s in Flag from a in Number from b in Number from c in Number from p in Flag from n in Number
              select new AppendEntriesReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, s, a, b, c, p) { Session = n }),

@@ -34,8 +34,11 @@ internal sealed record RequestVoteReply(
     long RequestTerm, bool IsGranted, bool IsPreVote)
     : RaftMessage(Group, From, To, Term, Incarnation)
 {
-    /// <inheritdoc cref="RaftCore.IsCopy"/>
+    /// <summary>Whether the sender runs on a copy (<see cref="RaftCore.IsCopy"/>) that no operator has confirmed.</summary>
     public bool IsCopy { get; init; }
+
+    /// <summary>Whether the sender runs on a copy that an operator has confirmed. Earlier releases take it for an original.</summary>
+    public bool IsConfirmedCopy { get; init; }
 }
 
 /// <summary>Replicates zero or more consecutive entries that follow <paramref name="PreviousIndex"/> (Raft §5.3).</summary>

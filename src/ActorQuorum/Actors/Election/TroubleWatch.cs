@@ -53,12 +53,14 @@ internal sealed class TroubleWatch(Replica node)
             // The actor must not wait for the disk.
             _stamping = Task.Run(RenewStamp);
         }
-        else if (core.Membership.Members.Length > 1 && node.View.Problems.Find(ProblemKind.CopiedDirectory) is null)
+        else if (!stamp.IsCopyConfirmed && core.Membership.Members.Length > 1
+            && node.View.Problems.Find(ProblemKind.CopiedDirectory) is null)
         {
             var description =
                 $"The data directory of {node.Name} is a copy, and may be missing acknowledged writes until the member has caught up.";
-            var remedy = "If no leader is elected, start all voters. If that fails, and this copy has the member's newest data, "
-                + $"delete {stamp.Path} and restart the member.";
+            var remedy = "If no leader is elected, start all voters. If a voter is permanently lost and these files come from a backup, "
+                + "stop all members and run `aq recover` on the one with the newest data. "
+                + $"If the files were only moved, delete {stamp.Path} instead, and restart the member.";
             node.View.Problems.Set(new(ProblemKind.CopiedDirectory, description, remedy));
         }
     }

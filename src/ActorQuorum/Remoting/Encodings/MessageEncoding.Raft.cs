@@ -28,7 +28,7 @@ internal static partial class MessageEncoding
             RequestVoteReply m => new Wire.RequestVoteReply
             {
                 Group = group, Term = term, RequestTerm = (ulong)m.RequestTerm, IsGranted = m.IsGranted, IsPreVote = m.IsPreVote,
-                IsCopy = m.IsCopy,
+                IsCopy = m.IsCopy, IsConfirmedCopy = m.IsConfirmedCopy,
             },
             TimeoutNow => new Wire.TimeoutNow { Group = group, Term = term },
             Introduction m => ToWire(m),
@@ -80,6 +80,7 @@ internal static partial class MessageEncoding
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.RequestTerm), m.IsGranted, m.IsPreVote)
     {
         IsCopy = m.IsCopy,
+        IsConfirmedCopy = m.IsConfirmedCopy,
     };
 
     private static TimeoutNow FromWire(Wire.TimeoutNow m, in MessageHeader header) =>

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Core.Tests.Harness;
 
@@ -31,6 +32,25 @@ public sealed class CopiedMemberTests
         cluster.Nodes.Any(node => node.Core.IsCopy).ShouldBe(!elects);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void A_confirmed_copy_completes_a_majority_but_any_leader_skips_terms(int candidate)
+    {
+        var cluster = CoreCluster.Of(3, options => options with
+        {
+            IsCopy = options.Self.Value == 1,
+            IsCopyConfirmed = options.Self.Value == 1,
+            RollbackFence = options.Self.Value == (ulong)candidate ? new FakeFence() : null,
+            ElectionTimeout = options.ElectionTimeout * (options.Self.Value == (ulong)candidate ? 1 : 10),
+        });
+        cluster[3].IsUp = false;
+
+        cluster.RunUntil(() => cluster[candidate].Role == Role.Leader);
+
+        cluster[candidate].Term.ShouldBeGreaterThanOrEqualTo(FakeFence.SkippedTerms);
+    }
+
     [Fact]
     public void A_namesake_at_another_address_does_not_take_the_vote_of_a_member()
     {
@@ -61,5 +81,14 @@ public sealed class CopiedMemberTests
         var request = leader.Peer(2).AsksPreVote(leader.Term, leader.Core.Log.LastIndex + extraEntries, leader.Term);
 
         leader.Core.IsFromOtherCluster(request).ShouldBe(isOther);
+    }
+
+    private sealed class FakeFence : IRollbackFence
+    {
+        public const long SkippedTerms = 1000;
+
+        public long GetNextTerm(long currentTerm) => currentTerm + SkippedTerms;
+
+        public ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove) => "skip"u8.ToArray();
     }
 }
