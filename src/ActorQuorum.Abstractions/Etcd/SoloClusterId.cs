@@ -1,8 +1,9 @@
 namespace ActorQuorum.Etcd;
 
 /// <summary>
-/// Marks the ID of a cluster that <c>solo</c> has split off. Its former peers are meant to continue, whereas <c>recover</c> and a restore
-/// replace them. The mark is part of the ID because every response carries the ID, whichever release sends it.
+/// Marks the ID of a cluster that <c>solo</c> has split off from a cluster with a quorum. Its former peers are meant to continue, whereas
+/// a restore, <c>recover</c> and a <c>solo</c> without a quorum replace them. The mark is part of the ID because every response carries the
+/// ID, whichever release sends it.
 /// </summary>
 internal static class SoloClusterId
 {

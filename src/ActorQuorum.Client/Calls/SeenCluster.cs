@@ -65,7 +65,7 @@ internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[]
 
     /// <summary>
     /// Returns the latest cluster that was recovered or restored on a member of this one. A restore drill under another name is not such a
-    /// cluster, and neither is a node that was split off with a solo.
+    /// cluster, and neither is a node that a solo has split off from a cluster with a quorum.
     /// </summary>
     public SeenCluster? FindRecovery(List<SeenCluster> seen) =>
         seen.Where(other => other.IsRestoredAfter(this) && !SoloClusterId.Matches(other.Mark.Id) && other.Members.Intersect(Members).Any())

@@ -16,7 +16,7 @@ internal sealed record ServingCluster(string Address, MemberListResponse Answer)
     /// <summary>Whether a restore, <c>recover</c> or <c>solo</c> has created the cluster. Elections never reach such a term.</summary>
     public bool IsRebuilt => Term >= FreshNumbers.WithoutClock.Term.Fallback;
 
-    /// <summary>Whether <c>solo</c> has created the cluster.</summary>
+    /// <summary>Whether <c>solo</c> has created the cluster while its predecessor had a quorum.</summary>
     public bool IsSplitOff => SoloClusterId.Matches(Id);
 
     /// <summary>Asks each address once, and leaves out those that do not answer in time.</summary>

@@ -5,6 +5,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Requests;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.Stores;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum;
@@ -15,6 +16,7 @@ public sealed partial class QuorumNode : ISoloNode
     private const int PortAttempts = 50;
     private static readonly TimeSpan s_portPause = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_handOverTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_quorumTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Held during a restart. Stopping the node acquires it permanently, which prevents later restarts.</summary>
     private readonly SemaphoreSlim _restartGate = new(1, 1);
@@ -24,11 +26,12 @@ public sealed partial class QuorumNode : ISoloNode
     /// <para>
     /// The node leaves its cluster for good. It keeps all entries of its log, and gets a new random cluster id and a higher term. Entries
     /// that the old cluster had not committed are committed in the new one. The revision jumps ahead, so that fencing tokens keep rising.
-    /// A watch that resumes at a skipped revision ends with <see cref="Stores.CompactedException"/>.
+    /// A watch that resumes at a skipped revision ends with <see cref="CompactedException"/>.
     /// </para>
     /// <para>
-    /// The other members continue if they still have a majority. They list the node as a member until you remove it, but receive
-    /// no messages from it.
+    /// The node first waits for a quorum, for up to two seconds plus the election timeout. If there is one, the other members continue,
+    /// and list the node as a member until you remove it. Otherwise the operation is a recovery, like <c>aq recover</c>: clients prefer
+    /// this node to the old members, which stay stopped if their <c>cluster.join</c> leads them to it.
     /// </para>
     /// <para>
     /// A leader first tries to hand over for up to one second. Until the node has restarted, requests fail with
@@ -49,8 +52,15 @@ public sealed partial class QuorumNode : ISoloNode
     /// The data directory could not be changed. The node restarts with either the old or the new data, and its status shows which.
     /// If the restart also fails, <see cref="IQuorumNode.Completion"/> faults with the same exception.
     /// </exception>
-    public Task SoloAsync(CancellationToken cancellationToken = default) =>
-        RestartAsync(ShutdownReason.Solo, ValidateSolo, MakeSolo, cancellationToken);
+    public Task SoloAsync(CancellationToken cancellationToken = default)
+    {
+        var isSplitOff = false;
+        return RestartAsync(ShutdownReason.Solo, ValidateSolo, store => MakeSolo(store, isSplitOff), cancellationToken, PrepareAsync);
+
+        // A node that is already alone leaves nobody, so it keeps its relation to its former peers.
+        async Task PrepareAsync() =>
+            isSplitOff = Members.Count == 1 ? SoloClusterId.Matches(Status.ClusterId) : await HasQuorumAsync().ConfigureAwait(false);
+    }
 
     /// <summary>Deletes the log, term, vote, snapshots and data of a node that is the only member of its cluster.</summary>
     /// <remarks>
@@ -127,10 +137,25 @@ public sealed partial class QuorumNode : ISoloNode
             : null;
     }
 
-    private void MakeSolo(OfflineNodeStore store)
+    /// <summary>Makes a linearizable read, because a node still knows a leader for a while after the majority is lost.</summary>
+    private async Task<bool> HasQuorumAsync()
+    {
+        using var timeout = new CancellationTokenSource(s_quorumTimeout + _options.Election.Timeout, _services.Time);
+        try
+        {
+            await QueryAsync(ReadProbe.Barrier, Consistency.Linearizable, timeout.Token).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e) when (e is QuorumException or OperationCanceledException)
+        {
+            return false;
+        }
+    }
+
+    private void MakeSolo(OfflineNodeStore store, bool isSplitOff)
     {
         var (before, stored, now) = (store.Identity.ClusterId, store.Read(), _services.Time.GetUtcNow());
-        var identity = store.MakeSolo(stored, NewIncarnation, () => SoloClusterId.From(NewId()), now);
+        var identity = store.MakeSolo(stored, NewIncarnation, () => isSplitOff ? SoloClusterId.From(NewId()) : NewId(), now);
         _services.Logger.LogWarning(
             "{Node} has left cluster {Before:x16} and now forms cluster {Cluster:x16} alone. "
             + "It keeps its entries up to {Index}, and continues in term {Term} or later",
@@ -162,7 +187,8 @@ public sealed partial class QuorumNode : ISoloNode
 
     /// <summary>Stops the current instance and changes its data directory. Starts a new instance even if the change failed.</summary>
     private async Task RestartAsync(
-        ShutdownReason reason, Func<string?> validate, Action<OfflineNodeStore> work, CancellationToken cancellationToken)
+        ShutdownReason reason, Func<string?> validate, Action<OfflineNodeStore> work, CancellationToken cancellationToken,
+        Func<Task>? prepare = null)
     {
         ProcessorRun.ThrowIfInHandler();
         cancellationToken.ThrowIfCancellationRequested();
@@ -172,6 +198,7 @@ public sealed partial class QuorumNode : ISoloNode
         try
         {
             if (validate() is { } why) throw new InvalidOperationException(why);
+            if (prepare is not null) await prepare().ConfigureAwait(false);
             await EndInstanceAsync(reason).ConfigureAwait(false);
             var failure = await Task.Run(() => TryChangeStore(work), CancellationToken.None).ConfigureAwait(false);
             await StartAfterChangeAsync(failure).ConfigureAwait(false);

@@ -1,3 +1,5 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Membership;
@@ -45,6 +47,37 @@ public sealed class OperatorSlipTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Revisions_keep_rising_after_the_operator_confirms_older_copies()
+    {
+        RealNode[] restored = [N1, N2];
+        foreach (var node in restored) await node.KillAsync();
+        var backup = restored.SelectMany(node => Directory.GetFiles(node.DataDirectory, "*", SearchOption.AllDirectories))
+            .ToDictionary(path => path, File.ReadAllBytes);
+        foreach (var node in restored) node.Start();
+        foreach (var node in restored) await node.WriteAsync("key", "lost");
+        var token = await TakeTokenAsync();
+        foreach (var node in Cluster.Nodes) await node.KillAsync();
+        foreach (var (path, bytes) in backup) await File.WriteAllBytesAsync(path, bytes);
+
+        foreach (var process in new[] { N1.Start(), N2.Start() }) await process.WaitForOutputAsync("is a copy");
+        foreach (var node in restored)
+        {
+            await node.KillAsync();
+            File.Delete(Path.Combine(node.DataDirectory, "origin"));
+            node.Start();
+        }
+
+        (await N1.ReadAsync("key")).ShouldBe("old");
+        (await TakeTokenAsync()).ShouldBeGreaterThan(token);
+
+        async Task<long> TakeTokenAsync()
+        {
+            var put = await CliProcess.SucceedAsync("put", "token", "taken", "--endpoints", N1.ClientAddress, "-w", "json");
+            return long.Parse($"{JsonNode.Parse(put.Output)!["header"]!["revision"]}", CultureInfo.InvariantCulture);
+        }
+    }
+
+    [Fact]
     public async Task A_second_recovery_is_refused_or_reported()
     {
         await N1.KillAsync();
@@ -82,7 +115,7 @@ public sealed class OperatorSlipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Old_members_stay_stopped_beside_a_peer_that_was_recovered_at_a_new_address()
+    public async Task A_recovered_peer_at_a_mere_join_address_stops_old_members_only_while_it_runs()
     {
         foreach (var node in Cluster.Nodes) await node.KillAsync();
         (await RecoverAsync(N1)).ExitCode.ShouldBe(0);
@@ -93,6 +126,31 @@ public sealed class OperatorSlipTests : IAsyncLifetime
         var start = await CliProcess.RunAsync(N2.Start("--set", $"cluster.join={address}"));
 
         start.Errors.ShouldContain("n2 cannot join: its data directory");
+        Directory.GetFiles(N2.DataDirectory, "stopped-*").ShouldBeEmpty();
+        start.Errors.ShouldNotContain("move the data directory");
+        await N1.KillAsync();
+        foreach (var node in new[] { N2, N3 }) node.Start("--set", $"cluster.join={address}");
+        (await N2.ReadAsync("key")).ShouldBe("old");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_solo_without_a_quorum_is_a_recovery(bool isRunning)
+    {
+        await N2.KillAsync();
+        await N3.KillAsync();
+        if (!isRunning) await N1.KillAsync();
+        await CliProcess.SucceedAsync("solo", "-c", N1.ConfigFile, "--yes");
+        if (!isRunning) N1.Start();
+        await N1.WriteAsync("key", "new");
+
+        await N2.Start().WaitForOutputAsync("serving clients");
+        var endpoints = $"{N2.ClientAddress},{N1.ClientAddress}";
+        await CliProcess.SucceedAsync("put", "key", "newest", "--endpoints", endpoints, "--timeout", "20s");
+
+        (await N1.ReadAsync("key")).ShouldBe("newest");
+        (await CliProcess.RunAsync(StartWithJoin(N3, N1))).Errors.ShouldContain("n3 cannot join: its data directory");
     }
 
     [Theory]
@@ -101,6 +159,7 @@ public sealed class OperatorSlipTests : IAsyncLifetime
     public async Task A_node_that_was_split_off_does_not_keep_the_others_from_starting(bool isRunning)
     {
         if (!isRunning) await N3.KillAsync();
+        await N1.ReadAsync("key");
         await CliProcess.SucceedAsync("solo", "-c", N3.ConfigFile, "--yes");
         if (!isRunning) N3.Start();
         await N3.WriteAsync("key", "split");

@@ -31,7 +31,8 @@ internal static class SoloCommand
             var options = node.LoadOptions(parsed);
             string Warning(long lastIndex) =>
                 $"{options.Name} will leave its cluster permanently. "
-                + $"It continues alone with its log entries up to {lastIndex}, and the other members continue without it.";
+                + $"It continues alone with its log entries up to {lastIndex}. If the cluster has a quorum, the other members "
+                + "continue without it. Otherwise this is a recovery, and they must stay stopped.";
             return OfflineNode.RunAsync(
                 () => MakeSolo(node, giveUp, parsed, options, state => Warning(state.LastIndex)),
                 inUse => giveUp.IsUsed(parsed)
@@ -76,11 +77,18 @@ internal static class SoloCommand
         Describe(state.LastIndex, state.LastTerm, state.CommittedIndex, state.CommittedIndex == 0
             ? "nothing: the node has no snapshot yet"
             : $"up to entry {state.CommittedIndex}, revision {state.Snapshot.Revision}: committed, according to the newest snapshot");
-        if (isRecovery) ThrowIfServed(options, store.Identity, state);
+        var others = state.Durable.LatestMembership().Members.Where(member => member.Id != store.Identity.Member).ToArray();
+        var addresses = others.Select(member => member.Contact.ClientAddress);
+        var clusters = ServingCluster.FindAsync(options, addresses, tls: null, CancellationToken.None).GetAwaiter().GetResult();
+        if (isRecovery) ThrowIfServed(options, store.Identity, [.. others.Select(member => member.Id)], clusters);
         var lost = giveUp.Choose(parsed, state, options.Name);
         OfflineNode.WarnAboutClock(new(DateTimeOffset.UtcNow));
         node.Confirm(parsed, warning(state));
-        ulong NewClusterId() => isRecovery ? OfflineNode.NewClusterId() : SoloClusterId.From(OfflineNode.NewClusterId());
+
+        // A node that is already alone leaves nobody, so it keeps its relation to its former peers.
+        var oldId = store.Identity.ClusterId;
+        var isSplitOff = others.Length == 0 ? !isRecovery && SoloClusterId.Matches(oldId) : clusters.Any(cluster => cluster.Id == oldId);
+        ulong NewClusterId() => isSplitOff ? SoloClusterId.From(OfflineNode.NewClusterId()) : OfflineNode.NewClusterId();
         var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, NewClusterId, DateTimeOffset.UtcNow, lost);
         if (state.Salvage is { } salvage)
             Console.WriteLine($"The new index has {salvage.KeptKeys} keys, and no history before revision {state.Snapshot.Revision}.");
@@ -95,15 +103,12 @@ internal static class SoloCommand
     }
 
     /// <summary>Refuses a recovery if the majority is not lost, or if another member was recovered already.</summary>
-    private static void ThrowIfServed(NodeOptions options, IdentityFile identity, OfflineNodeStore.StoredState state)
+    private static void ThrowIfServed(NodeOptions options, IdentityFile identity, MemberId[] others, ServingCluster[] clusters)
     {
-        var others = state.Durable.LatestMembership().Members.Where(member => member.Id != identity.Member).ToArray();
-        if (others.Length == 0) return;
-        var addresses = others.Select(member => member.Contact.ClientAddress);
-        foreach (var cluster in ServingCluster.FindAsync(options, addresses, tls: null, CancellationToken.None).GetAwaiter().GetResult())
+        foreach (var cluster in clusters)
         {
             var isOwn = cluster.Id == identity.ClusterId;
-            if (!isOwn && !(cluster.IsRebuilt && others.Any(member => cluster.HasMember(member.Id)))) continue;
+            if (!isOwn && !(cluster.IsRebuilt && others.Any(cluster.HasMember))) continue;
             var reason = isOwn
                 ? $"its cluster still has a quorum at {cluster.Address}. Start the node, or stop the other members first."
                 : $"the member at {cluster.Address} was already {(cluster.IsSplitOff ? "split off" : "restored or recovered")}. "
