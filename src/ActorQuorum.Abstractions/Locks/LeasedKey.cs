@@ -9,6 +9,9 @@ internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeS
 {
     public Action? Stored { get; init; }
 
+    /// <summary>Says whether the process can still do the work that the key announces. Otherwise the lease is not renewed.</summary>
+    public Func<bool> CanWork { get; init; } = static () => true;
+
     public Action? Lost { get; init; }
 
     /// <summary>Reports a failed attempt, unless the previous one had the same kind of error.</summary>
@@ -49,6 +52,7 @@ internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeS
     private async Task HoldAsync(CancellationToken stop)
     {
         await using var lease = await RenewedLease.GrantAsync(store.Leases, timeToLive, time, maxStall: TimeSpan.Zero).AnyContext();
+        lease.MayRenew = CanWork;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, stop);
         await store.PutAsync(key, value, lease.Id, ended.Token).AnyContext();
         Stored?.Invoke();

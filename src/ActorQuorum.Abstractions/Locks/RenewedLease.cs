@@ -78,6 +78,9 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     public long Id { get; }
 
+    /// <summary>While this returns false, no keep-alive is sent from the thread pool, so the lease can expire.</summary>
+    public Func<bool> MayRenew { get; set; } = static () => true;
+
     /// <summary>
     /// Whether the lease is guaranteed not to have expired. This property checks the clock, whereas the <see cref="Lost"/> token can be
     /// cancelled late on a busy machine. Once false, the value stays false, so that an abandoned lock is never renewed.
@@ -276,6 +279,12 @@ internal sealed class RenewedLease : IAsyncDisposable
         {
             await Task.Delay(pause, _time, _stop.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             if (!IsValid) return;
+            if (!MayRenew())
+            {
+                pause = retries.Next();
+                continue;
+            }
+
             var sentAt = _time.GetTimestamp();
             _failure ??= NoResponse;
             try

@@ -26,8 +26,8 @@ internal enum Defects
     MissedErasedEvents = 2,
 }
 
-/// <summary>An erased event whose only copy is in a batch that a process is still handling.</summary>
-internal readonly record struct ErasedInBatch(string ProcessId, long Offset);
+/// <summary>An erased event whose only copy is in a running batch, with the lease of the process that runs the batch.</summary>
+internal readonly record struct ErasedInBatch(long Lease, long Offset);
 
 /// <summary>
 /// One cluster's knowledge of a projection. The offsets can be in a store that no tool reaches. So the programs copy their position here,
@@ -72,7 +72,7 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
     /// <summary>They stay until an operator rebuilds or accepts the read model.</summary>
     public Defects Defects { get; init; }
 
-    /// <summary>Each becomes <see cref="Defects.MissedErasedEvents"/> if its process ends before the batch is committed.</summary>
+    /// <summary>Each becomes <see cref="Defects.MissedErasedEvents"/> if its lease ends before the batch is committed.</summary>
     public IReadOnlyList<ErasedInBatch> ErasedInBatches { get; init; } = [];
 
     public SlotAccount Account { get; private init; }
@@ -203,7 +203,7 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         if (!reader.IsAtEnd) registration = registration with { OffsetsIn = reader.Number(), CopyErasures = reader.Number() };
         if (!reader.IsAtEnd) registration = registration with { Defects = (Defects)reader.Number() };
         var erased = new ErasedInBatch[reader.IsAtEnd ? 0 : reader.Count()];
-        for (var i = 0; i < erased.Length; i++) erased[i] = new(reader.Text(), reader.Number());
+        for (var i = 0; i < erased.Length; i++) erased[i] = new(reader.Number(), reader.Number());
         return registration with { Skipped = skipped, ErasedInBatches = erased };
     }
 
@@ -215,7 +215,7 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         foreach (var offset in Skipped) writer.Number(offset);
         writer.Number(OffsetsIn).Number(CopyErasures).Number((int)Defects);
         if (ErasedInBatches.Count > 0) writer.Number(ErasedInBatches.Count);
-        foreach (var (processId, offset) in ErasedInBatches) writer.Text(processId).Number(offset);
+        foreach (var (lease, offset) in ErasedInBatches) writer.Number(lease).Number(offset);
         return writer.Written.ToArray();
     }
 }

@@ -14,6 +14,9 @@ internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string P
 {
     /// <summary>The <see cref="ProjectionPlan.QueryId"/>, or empty for an older process, which halts if the slot's tag changes.</summary>
     public string QueryId { get; init; } = "";
+
+    /// <summary>The lease of a stored claim.</summary>
+    public long Lease { get; init; }
 }
 
 /// <summary>The source of a projection's offsets.</summary>
@@ -219,6 +222,7 @@ internal sealed class ProjectionFolder
         return new(entry.Key.ToString()[ClaimPrefix.Length..], [.. slices], lines.ElementAtOrDefault(1) ?? "")
         {
             QueryId = lines[0].Split(QueryMarker).ElementAtOrDefault(1) ?? "",
+            Lease = entry.Lease,
         };
     }
 

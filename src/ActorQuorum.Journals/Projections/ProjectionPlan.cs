@@ -42,8 +42,8 @@ internal sealed record ProjectionPlan(
     /// <summary>Says whether the calling thread runs an actor, which the handler may have asked to read the read model.</summary>
     public Func<bool>? IsInActor { get; init; }
 
-    /// <summary>The ID of the process that runs the workers, as in its claim.</summary>
-    public string ProcessId { get; init; } = "";
+    /// <summary>The lease under which the process has claimed a worker's slices.</summary>
+    public long Lease { get; init; }
 
     /// <summary>Identifies the query in this process's claim.</summary>
     public string QueryId => Tag is null ? "all" : Convert.ToHexStringLower(KeyName.Of(Tag).Span);

@@ -25,13 +25,16 @@ internal sealed class ProjectionProcess
     private readonly WorkerCrew _crew;
     private readonly RollbackGuard _rollbacks;
 
+    /// <summary>When the current attempts to read the folder began, or zero if the last attempt has succeeded.</summary>
+    private long _readingSince;
+
     public ProjectionProcess(ProjectionPlan plan, int workers, TimeSpan timeToLive)
     {
         _plan = plan;
         _workers = workers;
         _timeToLive = timeToLive;
         _rollbacks = new(plan);
-        _crew = new(plan with { HandleAsync = _rollbacks.HandleAsync, ProcessId = _id }, _changed.Set);
+        _crew = new(plan with { HandleAsync = _rollbacks.HandleAsync }, _changed.Set);
         Status = new(plan, _crew, _id);
     }
 
@@ -59,6 +62,10 @@ internal sealed class ProjectionProcess
         await new LeasedKey(_plan.Store, folder.ProcessPrefix + _id, count, _timeToLive, Scheduler.Time)
         {
             Failed = Status.OnFailed,
+
+            // A process whose keep-alives work, but whose reads do not, can neither handle its slices nor report that.
+            CanWork = () => Volatile.Read(ref _readingSince) is var since
+                && (since == 0 || Scheduler.Time.GetElapsedTime(since) < _timeToLive / 2),
             WorkAsync = async (lease, lost) =>
             {
                 using var aborted = CancellationTokenSource.CreateLinkedTokenSource(lost, abort);
@@ -72,7 +79,8 @@ internal sealed class ProjectionProcess
     {
         while (!stop.IsCancellationRequested)
         {
-            if (await TryAsync(ReadAsync).AnyContext() && !Status.WaitsForOlderReplicas) return;
+            var isKnown = await TryAsync(ReadAsync).AnyContext() && (!folder.HasOlderReplica || Status.Registrars[0].Latest is not null);
+            if (isKnown && !Status.WaitsForOlderReplicas) return;
             _begun.TrySetResult();
             await Task.Delay(s_period, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -100,6 +108,7 @@ internal sealed class ProjectionProcess
             await _changed.WaitAsync(ended.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
 
+        Volatile.Write(ref _readingSince, 0);
         var problem = Status.OwnProblem?.StoredText is { } text and not ProjectionStatus.Starting ? text : "";
         await _crew.StopAsync().AnyContext();
 
@@ -125,7 +134,9 @@ internal sealed class ProjectionProcess
             await _rollbacks.ResolveAsync(folder, stop).AnyContext();
         }
 
+        Interlocked.CompareExchange(ref _readingSince, Scheduler.Time.GetTimestamp(), 0);
         folder = await folder.ReadAgainAsync(stop).AnyContext();
+        Volatile.Write(ref _readingSince, 0);
         _rollbacks.OnRead(folder);
 
         // The source is missing if somebody has deleted all keys, to begin again, or if a restored backup is older than it.
@@ -149,8 +160,8 @@ internal sealed class ProjectionProcess
         var problem = Status.OwnProblem?.StoredText ?? (free.Count > 0 ? ProjectionStatus.Starting : "");
         var claim = new ProcessClaim(_id, [.. _crew.Slices, .. free], problem) { QueryId = _plan.QueryId };
         if (free.Count == 0 && folder.Has(claim, lease)) return;
-        if (await folder.TryClaimAsync(claim, lease, stop).AnyContext())
-            free.ForEach(own => _crew.Start(folder.OffsetPrefix, own, read => _rollbacks.IsPending || Status.MustRestart(read), lost));
+        if (!await folder.TryClaimAsync(claim, lease, stop).AnyContext()) return;
+        free.ForEach(own => _crew.Start(folder.OffsetPrefix, own, lease, read => _rollbacks.IsPending || Status.MustRestart(read), lost));
     }
 
     private async Task BeginAsync()

@@ -69,7 +69,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         if (!folder.Owns(stored)) return;
         var passed = folder.ReadPassed(cluster);
         var next = stored with { IsIdle = folder.IsIdle, Problem = folder.Claims.Find(claim => claim.Problem.Length > 0)?.Problem ?? "" };
-        next = next.Settle(erased => !folder.Claims.Exists(claim => claim.Id == erased.ProcessId), isCommitted: false);
+        next = next.Settle(erased => !folder.Claims.Exists(claim => claim.Lease == erased.Lease), isCommitted: false);
         var ownsOffsets = folder.Source?.RaftId == folder.RaftId;
         if (stored.Halt != Halt.Removed)
         {

@@ -9,7 +9,7 @@ namespace ActorQuorum.Journals.Projections;
 /// <summary>
 /// The events that one worker is handling. An erasure in the same process cannot wait for them, because the handler may be awaiting that
 /// erasure. The worker then holds the only copy of an event, so the registration notes that until the batch is committed. If the
-/// batch fails or its process ends instead, the note becomes a defect.
+/// batch fails or its lease ends instead, the note becomes a defect.
 /// </summary>
 internal sealed class RunningBatch(ProjectionPlan plan)
 {
@@ -59,17 +59,17 @@ internal sealed class RunningBatch(ProjectionPlan plan)
     /// <summary>Notes that an event is about to be erased. Returns false if the batch does not contain the event.</summary>
     public async Task<bool> TryMarkErasedAsync(JournalPart part, string id, long offset, CancellationToken stop)
     {
-        var note = new ErasedInBatch(plan.ProcessId, offset);
-        var isNoted = false;
-        await Registration.ChangeAsync(part, plan.Name, AddNote, stop).AnyContext();
+        // The worker learns of the note first, so that it also removes one whose write seems to fail.
         lock (_gate)
         {
-            if (isNoted && Contains(id, offset))
-            {
-                _erased[(id, offset)] = (part, IsCommitted: false);
-                return true;
-            }
+            if (!Contains(id, offset)) return false;
+            _erased[(id, offset)] = (part, IsCommitted: false);
         }
+
+        var note = new ErasedInBatch(plan.Lease, offset);
+        var isNoted = false;
+        await Registration.ChangeAsync(part, plan.Name, AddNote, stop).AnyContext();
+        if (isNoted && Contains(id, offset)) return true;
 
         // The batch has ended meanwhile, so the caller decides from the projection's offsets.
         await RemoveNoteAsync(part, offset, isCommitted: true, stop).AnyContext();
@@ -95,5 +95,5 @@ internal sealed class RunningBatch(ProjectionPlan plan)
     }
 
     private Task RemoveNoteAsync(JournalPart part, long offset, bool isCommitted, CancellationToken stop) => Registration.ChangeAsync(
-        part, plan.Name, stored => stored.Settle(note => note == new ErasedInBatch(plan.ProcessId, offset), isCommitted), stop);
+        part, plan.Name, stored => stored.Settle(note => note == new ErasedInBatch(plan.Lease, offset), isCommitted), stop);
 }

@@ -16,9 +16,9 @@ internal sealed class WorkerCrew(ProjectionPlan plan, Action onEnded)
     public List<SliceRange> Slices => _members.ConvertAll(member => member.Slices);
 
     /// <summary>Starts a worker. If the token is cancelled, it gives up its batch.</summary>
-    public void Start(string offsetPrefix, SliceRange slices, Func<Registration, bool> mustRestart, CancellationToken lost)
+    public void Start(string offsetPrefix, SliceRange slices, long lease, Func<Registration, bool> mustRestart, CancellationToken lost)
     {
-        var worker = new ProjectionWorker(plan, offsetPrefix, slices) { MustRestart = mustRestart };
+        var worker = new ProjectionWorker(plan with { Lease = lease }, offsetPrefix, slices) { MustRestart = mustRestart };
         var member = new Member(slices, worker, new(Scheduler.ContinueLater), new(Scheduler.ContinueLater));
         _members.Add(member);
         Workers = [.. Workers, worker];

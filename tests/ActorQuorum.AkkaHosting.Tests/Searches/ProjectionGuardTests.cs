@@ -55,21 +55,40 @@ public sealed class ProjectionGuardTests : ProjectionRig
     [InlineData("finishes")]
     [InlineData("is stopped")]
     [InlineData("crashes")]
+    [InlineData("is cut off")]
     public void An_erasure_beside_a_blocked_handler_is_reported_unless_the_handler_finishes(string replica) => Run(() =>
     {
         Write(Record("a", 1, count: 1));
-        Start(batch => Task.Delay(TimeSpan.FromSeconds(60), batch.Services.GetRequiredService<TimeProvider>()));
+        Start(batch => Task.Delay(TimeSpan.FromSeconds(60), batch.Services.GetRequiredService<TimeProvider>(), batch.CancellationToken));
         Host.Run(program => new JournalAdmin(program.Services.GetRequiredService<ActorSystem>()).EraseAsync("a"))
             .OvertakenProjections.ShouldBeEmpty();
 
         if (replica == "finishes") Cluster.RunFor(TimeSpan.FromSeconds(60));
         if (replica == "is stopped") Cluster.Stop(Host);
+        else if (replica == "is cut off") Cluster.Isolate(Host);
         else Cluster.Crash(Host);
         Cluster.RunFor(TimeSpan.FromSeconds(45));
-        Start(AppendAsync);
+        Cluster.Heal();
+        if (Host.IsRunning) Cluster.RunFor(TimeSpan.FromSeconds(30));
+        else Start(AppendAsync);
 
         if (replica == "finishes") ShouldBe(HealthStatus.Healthy);
         else ShouldBe(HealthStatus.Unhealthy, "erased before");
+    });
+
+    [Theory]
+    [InlineData(60, 0)]
+    [InlineData(6, 1)]
+    public void A_replica_that_can_only_renew_its_lease_gives_up_its_slices_unless_it_recovers_soon(int seconds, int claims) => Run(() =>
+    {
+        var range = StoreRange.StartingWith("akka-projections/view/running/");
+        Start(AppendAsync);
+        var lease = Cluster.Run(program => program.Store.RangeAsync(range)).Entries.Single().Lease;
+
+        Host.Link.DropsRequestsUntil = Cluster.Now + TimeSpan.FromSeconds(seconds);
+        Cluster.RunFor(TimeSpan.FromSeconds(18));
+
+        Cluster.Run(program => program.Store.RangeAsync(range)).Entries.Count(claim => claim.Lease == lease).ShouldBe(claims);
     });
 
     [Fact]
