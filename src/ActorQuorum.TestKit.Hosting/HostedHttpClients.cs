@@ -9,6 +9,8 @@ namespace ActorQuorum.TestKit.Hosting;
 /// <remarks>The options are public, but they are reached through reflection so that this package needs no further dependency.</remarks>
 internal static class HostedHttpClients
 {
+    private static readonly TimeSpan s_defaultTimeout = TimeSpan.FromSeconds(100);
+
     public static void Simulate(IServiceCollection services, TimeProvider time)
     {
         if (Type.GetType("Microsoft.Extensions.Http.HttpClientFactoryOptions, Microsoft.Extensions.Http") is not { } type) return;
@@ -23,7 +25,8 @@ internal static class HostedHttpClients
         var timeout = new StrongBox<TimeSpan>(Timeout.InfiniteTimeSpan);
         GetList(options, "HttpClientActions").Add((HttpClient client) =>
         {
-            timeout.Value = client.Timeout;
+            // The default does not apply, because the constructor of a typed client can still switch it off unnoticed.
+            timeout.Value = client.Timeout == s_defaultTimeout ? Timeout.InfiniteTimeSpan : client.Timeout;
             client.Timeout = Timeout.InfiniteTimeSpan;
         });
         GetList(options, "HttpMessageHandlerBuilderActions")

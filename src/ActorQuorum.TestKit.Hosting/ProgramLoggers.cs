@@ -42,10 +42,12 @@ internal sealed class ProgramLoggers(UserProcess process) : ILoggerFactory
                 _ => new Error(exception, process.Name, typeof(SimulatedProgram), text),
             });
             if (exception is null) return;
-            var isHost = category.StartsWith("Microsoft.Extensions.Hosting.", StringComparison.Ordinal);
+            var isHost = category.StartsWith("Microsoft.Extensions.Hosting.", StringComparison.Ordinal)
+                || category == "Akka.Hosting.AkkaHostedService";
             if (isHost && logLevel == LogLevel.Critical) process.Fail(exception);
             else if (isHost || s_supervisors.Any(own => category.StartsWith(own, StringComparison.Ordinal)))
                 process.OnSupervised(exception, isOfUser: true);
+            else if (logLevel >= LogLevel.Error) process.Host.OnLoggedError(exception);
         }
     }
 }

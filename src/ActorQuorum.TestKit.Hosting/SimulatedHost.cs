@@ -22,6 +22,7 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
         if (process.RequestStop is not null)
             throw new InvalidOperationException("this program already has a host: start another program for each further host");
         process.IsService = true;
+        process.IsStartingHost = true;
         var builder = Host.CreateApplicationBuilder(["--hostBuilder:reloadConfigOnChange=false"]);
         register(builder);
         var files = builder.Configuration.Sources.OfType<FileConfigurationSource>().Select(source => source.FileProvider);
@@ -36,6 +37,7 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
         using (var timeout = new CancellationTokenSource(_startTimeout, program.Time))
             await host.StartAsync(timeout.Token).ConfigureAwait(false);
 
+        process.IsStartingHost = false;
         var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
         process.RequestStop = lifetime.StopApplication;
         lifetime.ApplicationStopping.Register(() => process.RunLater(() => _ = StopAndExitAsync(host)));

@@ -106,18 +106,20 @@ public sealed partial class SimulatedProgram
 
         // The outer task keeps an exception that the work throws before it returns its own task.
         Task<TTask>? started = null;
-
-        // This code belongs to the test, so a TestActor stays its implicit sender until its first await.
-        var testActor = InternalCurrentActorCellKeeper.Current;
-        _process.Start(() =>
+        var process = _process;
+        process.TestActor = InternalCurrentActorCellKeeper.Current;
+        process.Start(() => started = StartAsync());
+        try
         {
-            InternalCurrentActorCellKeeper.Current = testActor;
-            started = StartAsync();
-            InternalCurrentActorCellKeeper.Current = null;
-        });
-        _host.Cluster.RunUntil(
-            () => started is { IsCompletedSuccessfully: false } or { Result.IsCompleted: true },
-            $"the code in the program '{Name}' ends", withinSeconds);
+            _host.Cluster.RunUntil(
+                () => started is { IsCompletedSuccessfully: false } or { Result.IsCompleted: true },
+                $"the code in the program '{Name}' ends", withinSeconds);
+        }
+        finally
+        {
+            process.TestActor = null;
+        }
+
         return started!.GetAwaiter().GetResult();
 
         async Task<TTask> StartAsync() => work(_context);

@@ -34,7 +34,8 @@ internal sealed class LostExceptions
     /// <summary>A program that has crashed might still have awaited its tasks, so they do not count.</summary>
     /// <param name="tolerates">Selects the exceptions that the test expects.</param>
     /// <param name="run">The finished run, which is searched for further tasks if something still keeps it in memory.</param>
-    public Thrown? FindFirst(Func<Exception, bool>? tolerates = null, WeakReference? run = null)
+    /// <param name="test">The test's function, whose object and captured variables can keep tasks too.</param>
+    public Thrown? FindFirst(Func<Exception, bool>? tolerates = null, WeakReference? run = null, Delegate? test = null)
     {
         var suspects = _thrown.Values.Where(thrown => !thrown.HasCrashed.Value && new UserSite(new(thrown.Error)).HasUserCode).ToList();
         if (suspects.Count == 0) return null;
@@ -43,7 +44,7 @@ internal sealed class LostExceptions
         if (suspects.Find(thrown => EndsInStream(thrown.Error) && !IsAllowed(thrown.Error, tolerates)) is { } inStream) return inStream;
         GC.Collect();
         GC.WaitForPendingFinalizers();
-        var kept = run?.Target is { } root ? UnobservedTasks.FindExceptions(root) : [];
+        var kept = UnobservedTasks.FindExceptions(new[] { run?.Target, test?.Target });
         return suspects.Find(thrown =>
             (kept.Contains(thrown.Error) || s_unobserved.TryGetValue(thrown.Error, out _)) && tolerates?.Invoke(thrown.Error) != true);
     }

@@ -1,3 +1,5 @@
+using System.Runtime.ExceptionServices;
+
 namespace ActorQuorum.TestKit.Runtime;
 
 /// <summary>Finds the faulted tasks that nothing has awaited or inspected, among the objects that a finished run still refers to.</summary>
@@ -8,11 +10,12 @@ internal static class UnobservedTasks
 {
     private const int MaxObjects = 1_000_000;
 
-    /// <summary>These hold no task of a program: the nodes, the members of reflection, and Akka's settings.</summary>
+    /// <summary>These hold no task of a program: the nodes, reflection, Akka's settings, and test frameworks.</summary>
     private static readonly string[] s_skippedNamespaces =
     [
         "ActorQuorum.Core", "ActorQuorum.Actors", "ActorQuorum.TestKit.Cluster.Invariants", "ActorQuorum.TestKit.Timelines",
         "ActorQuorum.TestKit.Disk", "ActorQuorum.StateMachine", "System.Reflection", "Akka.Configuration", "Google.Protobuf",
+        "Xunit", "NUnit", "Microsoft.VisualStudio", "Microsoft.Testing",
     ];
 
     public static HashSet<Exception> FindExceptions(object root)
@@ -23,8 +26,7 @@ internal static class UnobservedTasks
         Queue<object> pending = new([root]);
         while (seen.Count < MaxObjects && pending.TryDequeue(out var next))
         {
-            if (next is Task { IsFaulted: true } task && !IsObserved(task))
-                found.UnionWith(task.Exception.InnerExceptions.Concat(task.Exception.Flatten().InnerExceptions));
+            if (next is Task { IsFaulted: true } task) found.UnionWith(ReadUnobserved(task));
             foreach (var value in ObjectFields.Read(next).OfType<object>())
             {
                 var type = value.GetType();
@@ -41,10 +43,16 @@ internal static class UnobservedTasks
         : ObjectFields.IsScalar(type) || type.IsAssignableTo(typeof(System.Reflection.MemberInfo))
             || s_skippedNamespaces.Any(skipped => type.Namespace?.StartsWith(skipped, StringComparison.Ordinal) == true);
 
-    private static bool IsObserved(Task task)
+    /// <summary>Reading <see cref="Task.Exception"/> would mark the task as observed, and it may belong to another test.</summary>
+    private static IEnumerable<Exception> ReadUnobserved(Task task)
     {
-        var properties = PrivateMembers.GetField(typeof(Task), "m_contingentProperties").GetValue(task)!;
-        var holder = PrivateMembers.GetField(properties.GetType(), "m_exceptionsHolder").GetValue(properties)!;
-        return (bool)PrivateMembers.GetField(holder.GetType(), "m_isHandled").GetValue(holder)!;
+        var holder = Read(Read(task, typeof(Task), "m_contingentProperties"), "m_exceptionsHolder");
+        if ((bool)Read(holder, "m_isHandled")) return [];
+        var errors = ((IEnumerable<ExceptionDispatchInfo>)Read(holder, "m_faultExceptions")).Select(info => info.SourceException).ToList();
+        return errors.Concat(new AggregateException(errors).Flatten().InnerExceptions);
     }
+
+    private static object Read(object owner, string field) => Read(owner, owner.GetType(), field);
+
+    private static object Read(object owner, Type type, string field) => PrivateMembers.GetField(type, field).GetValue(owner)!;
 }

@@ -48,7 +48,14 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         var earlierTurns = unchecked((cycles * (ulong)turnsPerCycle) + (ulong)_cycle.Take((int)position).Count(other => other == effect));
         var turn = (int)(earlierTurns % MaxTurns);
         var defaultTurns = turnsPerCycle * SearchOptions.DefaultSeeds / _cycle.Length;
-        return effect is null ? PlanStorm(turn, random) : PlanTurn(effect.Value, turn, defaultTurns, random);
+        if (effect is null) return PlanStorm(turn, random);
+
+        // The client hides most faults of a single node from the application, so these accompany other faults.
+        var plan = PlanTurn(effect.Value, turn, defaultTurns, random);
+        var ofNodes = Array.FindAll(_effects, other => other is CrashNode or PauseNode or DisconnectNode);
+        if (ofNodes.Length == 0 || random.Below(3) > 0) return plan;
+        var time = random.Between(duration / 2, duration);
+        return [.. plan, new(ofNodes[random.Below(ofNodes.Length)], random.Next()) { Time = time, IsShort = true }];
     }
 
     /// <summary>Returns a fault of each effect in random order, for a seed in which no call has triggered any by this time.</summary>

@@ -61,9 +61,9 @@ public static class FaultSearch
                 if (simplest is null || shrunk.Faults.Count < simplest.Faults.Count) simplest = shrunk;
                 end = Math.Min(end, seed + MaxFurtherSeeds);
             }
-            else if (seed == options.FirstSeed && outcome.FindDifference(SeedOutcome.Run(search, seed, null)) is { } difference)
+            else if (seed == options.FirstSeed || outcome.SharedMutex is not null)
             {
-                throw Report(outcome with { Failure = new($"{NoReplay}\n{difference}", null) }, search, name);
+                CheckSecondRun(outcome, search, name);
             }
         }
 
@@ -89,6 +89,18 @@ public static class FaultSearch
         var isAskedFor = options.FirstSeed <= SurveySeed && SurveySeed < options.FirstSeed + (ulong)options.Seeds;
         if (outcome.Failure is not null && isAskedFor) throw Report(outcome, search, name);
         search.Planner = new(options.Faults, options.Duration, outcome.Coverage.Sites);
+    }
+
+    /// <summary>Runs a seed again. A shared mutex counts only if it shows again, because a parallel test can use that mutex too.</summary>
+    private static void CheckSecondRun(SeedOutcome first, SearchContext search, string name)
+    {
+        var second = SeedOutcome.Run(search, first.Seed, only: null);
+        if (first.FindDifference(second) is { } difference)
+            throw Report(first with { Failure = new($"{NoReplay}\n{difference}", null) }, search, name);
+        if (first.SharedMutex is not { } sharing || sharing != second.SharedMutex) return;
+
+        var error = new InvalidOperationException(sharing);
+        if (search.Options.Tolerates?.Invoke(error) != true) throw Report(first with { Failure = new(sharing, error) }, search, name);
     }
 
     /// <summary>Drops faults while the same failure remains.</summary>

@@ -68,6 +68,7 @@ internal sealed class FaultTargets
         (DropAllResponses, CallKind.Lock, Before)
         or (DropRequests, _, Before)
         or (Kill or Stop or Pause, not Lease, Later)
+        or (Kill or Stop, Read or SerializableRead, After)
         or (Disconnect, Read or SerializableRead or Watch, Before)
         or (DisconnectWithNode, Read or Write or CallKind.Lock, After);
 }

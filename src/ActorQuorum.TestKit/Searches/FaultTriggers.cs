@@ -66,9 +66,14 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         if (IsRecording) Coverage.LostLocks++;
     }
 
+    public void OnLoggedError(string description) => Coverage.LoggedErrors.Add(description);
+
     public bool TryRestart(string program)
     {
-        if (!search.Options.Faults.HasFlag(SearchFaults.ProgramCrashes) || !HasStarted || Find(program) is not { } ended) return false;
+        if (!HasStarted || Find(program) is not { } ended) return false;
+
+        // A host that needs the cluster in order to start relies on its supervisor, and has done no work yet.
+        if (!search.Options.Faults.HasFlag(SearchFaults.ProgramCrashes) && !ended.Current.IsStartingHost) return false;
         injector.Restart(ended);
         return true;
     }

@@ -25,6 +25,9 @@ internal sealed class RunCoverage
     /// <summary>The faults that have begun.</summary>
     public List<PlannedFault> Faults { get; } = [];
 
+    /// <summary>The type and the line of each exception that the application has only logged.</summary>
+    public HashSet<string> LoggedErrors { get; } = [];
+
     public int UnknownOutcomes { get; set; }
 
     public int Timeouts { get; set; }

@@ -89,6 +89,7 @@ public sealed record SearchOptions
     internal string? FindProblem()
     {
         if (Seeds < 1) return $"Seeds is {Seeds}: use at least 1";
+        if (OnPassed is null) return "OnPassed is null: to ignore the summary, pass _ => { }";
         if (FirstSeed > long.MaxValue) return $"FirstSeed is {FirstSeed}: use at most {long.MaxValue}";
         TimeSpan[] times = [Duration, MaxFault, Timeout, SettleTime];
         return times.All(time => time.TotalDays is >= 0 and <= 1)

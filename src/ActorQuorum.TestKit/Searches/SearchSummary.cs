@@ -15,6 +15,7 @@ public sealed class SearchSummary
     private readonly IReadOnlyCollection<string> _staticFields;
     private readonly SortedDictionary<SearchFaults, int> _faults = [];
     private readonly OrderedDictionary<CallSite, bool> _isHit = [];
+    private readonly SortedSet<string> _loggedErrors = new(StringComparer.Ordinal);
     private TimeSpan _requestTimeout;
 
     internal SearchSummary(string name, SearchOptions options, IReadOnlyCollection<string> staticFields)
@@ -47,7 +48,7 @@ public sealed class SearchSummary
 
     /// <summary>The call sites at which no fault began. Each has an example of its call, and its file and line if they are known.</summary>
     public IReadOnlyList<string> MissedCallSites =>
-        [.. _isHit.Where(site => !site.Value).OrderByDescending(site => site.Key.IsForApplication).Select(site => $"{site.Key}")];
+        [.. _isHit.Keys.Where(IsMissed).OrderByDescending(site => site.IsForApplication).Select(site => $"{site}")];
 
     /// <summary>Reasons not to trust the result, each with its remedy.</summary>
     public IReadOnlyList<string> Warnings => [.. ListWarnings()];
@@ -77,14 +78,22 @@ public sealed class SearchSummary
         foreach (var calls in seed.Sites.Where(calls => calls.Site.IsForApplication || calls.Site.Kind != CallKind.Lease))
             _isHit[calls.Site] = calls.IsHit || _isHit.GetValueOrDefault(calls.Site);
         UnknownOutcomes += seed.UnknownOutcomes;
+        _loggedErrors.UnionWith(seed.LoggedErrors);
         Timeouts += seed.Timeouts;
         LostLocks += seed.LostLocks;
         if (seed.RequestTimeout > _requestTimeout) _requestTimeout = seed.RequestTimeout;
     }
 
+    /// <summary>A retry is a site without a caller, but to the reader it is the same line as the first attempt.</summary>
+    private bool IsMissed(CallSite site) => !_isHit[site]
+        && (site.HasCaller || site.Line is null
+            || !_isHit.Any(other => other is { Value: true, Key.HasCaller: true } && other.Key.Line == site.Line));
+
     private IEnumerable<string> ListWarnings()
     {
         if (FindWeakness() is { } weakness) yield return weakness;
+        foreach (var error in _loggedErrors)
+            yield return $"the application caught and logged the error {error}. If it is expected, allow it with SearchOptions.Tolerates.";
         foreach (var name in _staticFields)
         {
             yield return $"the programs change the static field {name}. They all share it, and it survives a kill, which can hide a bug. "
@@ -96,9 +105,10 @@ public sealed class SearchSummary
     {
         if (CallSites == 0) return "no program called the cluster during faults.Run. Check that the test gives the programs some work.";
         if (_faults.Count == 0) return "no fault was injected, so only the order of tasks has varied. Check SearchOptions.Faults.";
+        if (2 * SeedsWithoutFault > Seeds) return "most seeds had no fault. Allow more kinds in SearchOptions.Faults.";
 
-        var ownSites = _isHit.Where(site => site.Key.IsForApplication).ToList();
-        if (2 * ownSites.Count(site => !site.Value) > ownSites.Count)
+        var ownSites = _isHit.Keys.Where(site => site.IsForApplication).ToList();
+        if (2 * ownSites.Count(IsMissed) > ownSites.Count)
             return "most of your call sites were never hit. Raise SearchOptions.Seeds, or Duration if the programs reach them late.";
 
         var canTimeOut = (_options.Faults & (SearchFaults.Partitions | SearchFaults.LostAnswers)) != 0;

@@ -22,6 +22,9 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
 
     public List<PlannedFault> Faults => Coverage.Faults;
 
+    /// <inheritdoc cref="Statics.StaticStateMonitor.SharedMutex"/>
+    public string? SharedMutex { get; init; }
+
     /// <summary>The digest of the keys at the end.</summary>
     public string? Content { get; init; }
 
@@ -31,7 +34,7 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
         var (outcome, cluster) = RunCluster(search, seed, only);
 
         // A lost exception came first, and often explains a failed check. A run that was cut short may not have awaited it yet.
-        if (outcome.Exceptions.FindFirst(search.Options.Tolerates, cluster) is not { } lost) return outcome;
+        if (outcome.Exceptions.FindFirst(search.Options.Tolerates, cluster, search.Test) is not { } lost) return outcome;
         var description = LostExceptions.Describe(lost);
         return outcome with
         {
@@ -99,7 +102,7 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
         timeline.Note(cluster.Now, StoryKind.Note, "test", "ends");
         var outcome = new SeedOutcome(seed, [.. cluster.Names], timeline, faults.Coverage, host.Exceptions)
         {
-            Failure = failure, Content = failure is null ? cluster.Leader?.Digest : null,
+            Failure = failure, Content = failure is null ? cluster.Leader?.Digest : null, SharedMutex = search.Statics.SharedMutex,
         };
         return (outcome, new(cluster));
     }

@@ -24,27 +24,6 @@ internal sealed class CodeScan
 
     private readonly HashSet<Member> _seen = [];
 
-    /// <summary>Returns the fields, methods and types that a method's body names.</summary>
-    public static IEnumerable<Member> ReadOperands(MethodBase method)
-    {
-        var code = TryLoad(() => method.GetMethodBody()?.GetILAsByteArray()) ?? [];
-        var typeArguments = method.DeclaringType?.GetGenericArguments();
-        var methodArguments = method.IsGenericMethod ? method.GetGenericArguments() : null;
-        for (var at = 0; at < code.Length;)
-        {
-            var isLong = code[at] == OpCodes.Prefix1.Value;
-            var operand = s_operands[isLong ? BinaryPrimitives.ReadInt16BigEndian(code.AsSpan(at)) : code[at]];
-            at += isLong ? 2 : 1;
-            if (operand is OperandType.InlineField or OperandType.InlineMethod or OperandType.InlineTok)
-            {
-                var token = BinaryPrimitives.ReadInt32LittleEndian(code.AsSpan(at));
-                if (TryLoad(() => method.Module.ResolveMember(token, typeArguments, methodArguments)) is { } member) yield return member;
-            }
-
-            at += GetSize(operand, code.AsSpan(at));
-        }
-    }
-
     /// <summary>Returns the application's static fields that a method can reach, except those that an earlier call has returned.</summary>
     public List<FieldInfo> FindStaticFields(MethodBase root)
     {
@@ -76,6 +55,27 @@ internal sealed class CodeScan
         if (member is not MethodBase { DeclaringType: { } owner } method) return [];
         IEnumerable<Member> types = method is ConstructorInfo ? [owner] : method.GetGenericArguments();
         return UserAssemblies.IsApplication(owner) ? types.Concat(ReadOperands(method)) : types;
+    }
+
+    /// <summary>Returns the fields, methods and types that a method's body names.</summary>
+    private static IEnumerable<Member> ReadOperands(MethodBase method)
+    {
+        var code = TryLoad(() => method.GetMethodBody()?.GetILAsByteArray()) ?? [];
+        var typeArguments = method.DeclaringType?.GetGenericArguments();
+        var methodArguments = method.IsGenericMethod ? method.GetGenericArguments() : null;
+        for (var at = 0; at < code.Length;)
+        {
+            var isLong = code[at] == OpCodes.Prefix1.Value;
+            var operand = s_operands[isLong ? BinaryPrimitives.ReadInt16BigEndian(code.AsSpan(at)) : code[at]];
+            at += isLong ? 2 : 1;
+            if (operand is OperandType.InlineField or OperandType.InlineMethod or OperandType.InlineTok)
+            {
+                var token = BinaryPrimitives.ReadInt32LittleEndian(code.AsSpan(at));
+                if (TryLoad(() => method.Module.ResolveMember(token, typeArguments, methodArguments)) is { } member) yield return member;
+            }
+
+            at += GetSize(operand, code.AsSpan(at));
+        }
     }
 
     private static int GetSize(OperandType operand, ReadOnlySpan<byte> bytes) => operand switch

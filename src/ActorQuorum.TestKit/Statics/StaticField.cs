@@ -7,40 +7,31 @@ namespace ActorQuorum.TestKit.Statics;
 /// <summary>A static field of the application, with a hash of its content that shows when something has changed it.</summary>
 internal sealed class StaticField(FieldInfo info)
 {
-    private const int MaxHashedValues = 64;
+    private const int MaxHashedValues = 128;
+
+    private static readonly string[] s_containers = ["System.Collections", "Microsoft.Extensions.Caching.Memory"];
 
     /// <summary>The name in the source. An automatic property stores its value in <c>&lt;Name&gt;k__BackingField</c>.</summary>
     public string Name { get; } = $"{info.DeclaringType!.Name}.{info.Name.TrimStart('<').Split('>')[0]}";
 
-    /// <summary>
-    /// Whether the type's initializer uses nothing but constructors and .NET's core. Reading the field runs the initializer, and any other
-    /// initializer may depend on something that the application has not set up yet.
-    /// </summary>
-    public bool CanReadEarly { get; } = info.DeclaringType!.TypeInitializer is not { } initializer
-        || CodeScan.ReadOperands(initializer).All(member =>
-            member is not (MethodInfo { IsStatic: true } or FieldInfo { IsStatic: true })
-            || member.DeclaringType == info.DeclaringType && member is FieldInfo
-            || member.DeclaringType!.Name.StartsWith('<') || member.Module == typeof(object).Module);
+    /// <summary>Reading the field would run its type's initializer, which may need something that the application sets up later.</summary>
+    public bool CanRead => TypeInitializers.HasRun(info.DeclaringType!);
 
-    public int LastHash { get; set; }
+    /// <summary>Null until the field could be read.</summary>
+    public int? Baseline { get; set; }
 
-    public object? Read()
+    /// <summary>Returns the field's semaphore, also if a <see cref="Lazy{T}"/> has created it, or null.</summary>
+    public SemaphoreSlim? FindSemaphore() => info.GetValue(null) switch
     {
-        try
-        {
-            return info.GetValue(null);
-        }
-        catch (Exception error) when (error is TypeInitializationException or TargetInvocationException)
-        {
-            return null; // No program can use the field either.
-        }
-    }
+        Lazy<SemaphoreSlim> { IsValueCreated: true } lazy => lazy.Value,
+        var value => value as SemaphoreSlim,
+    };
 
     /// <summary>Hashes the first values that the field leads to, breadth first.</summary>
     public int ComputeHash()
     {
         var hash = new HashCode();
-        Queue<object?> pending = new([Read()]);
+        Queue<object?> pending = new([info.GetValue(null)]);
         for (var count = 0; count < MaxHashedValues && pending.TryDequeue(out var value); count++)
         {
             var type = value?.GetType();
@@ -58,5 +49,6 @@ internal sealed class StaticField(FieldInfo info)
     private static bool HoldsApplicationData(Type type) =>
         !ObjectFields.IsScalar(type)
         && (type.IsValueType || type.IsArray || UserAssemblies.IsApplication(type)
-            || type.Namespace?.StartsWith("System.Collections", StringComparison.Ordinal) == true);
+            || type.Name == typeof(Lazy<>).Name
+            || s_containers.Any(prefix => type.Namespace?.StartsWith(prefix, StringComparison.Ordinal) == true));
 }

@@ -19,12 +19,13 @@ internal sealed class StaticStateMonitor
 
     /// <summary>The static semaphores with one permit, each with the process that has taken it.</summary>
     private readonly Dictionary<StaticField, (SemaphoreSlim Semaphore, string? Holder)> _mutexes = [];
-    private List<StaticField> _watched = [];
-    private int _runs;
     private int _checks;
 
     /// <summary>The names of the fields that have changed while programs ran, in any run so far.</summary>
     public SortedSet<string> Changed { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Describes the first time in the current run that a program has waited for another program's mutex, or is null.</summary>
+    public string? SharedMutex { get; private set; }
 
     /// <summary>Adds the fields that a function can reach, including through the functions that it has captured.</summary>
     public void Include(Delegate code)
@@ -36,7 +37,7 @@ internal sealed class StaticStateMonitor
 
     public void BeginRun()
     {
-        _runs++;
+        SharedMutex = null;
         _checks = 0;
         _mutexes.Clear();
     }
@@ -44,11 +45,10 @@ internal sealed class StaticStateMonitor
     /// <summary>Called before the programs continue, so that changes by the test itself do not count.</summary>
     public void TakeBaseline()
     {
-        _watched = _fields.FindAll(field => field.CanReadEarly || _runs > 1);
-        foreach (var field in _watched)
+        foreach (var field in _fields.Where(field => field.CanRead))
         {
-            field.LastHash = field.ComputeHash();
-            if (field.Read() is SemaphoreSlim { CurrentCount: 1 } semaphore) _mutexes[field] = (semaphore, null);
+            field.Baseline = field.ComputeHash();
+            if (field.FindSemaphore() is { CurrentCount: 1 } semaphore) _mutexes[field] = (semaphore, null);
         }
     }
 
@@ -58,13 +58,19 @@ internal sealed class StaticStateMonitor
         if (_checks++ < MaxChecksInRun) Compare();
     }
 
-    public void Compare() =>
-        Changed.UnionWith(_watched.Where(field => !Changed.Contains(field.Name) && field.ComputeHash() != field.LastHash)
-            .Select(field => field.Name).ToList());
+    public void Compare()
+    {
+        foreach (var field in _fields.Where(field => !Changed.Contains(field.Name) && field.CanRead))
+        {
+            var hash = field.ComputeHash();
+            field.Baseline ??= hash;
+            if (hash != field.Baseline) Changed.Add(field.Name);
+        }
+    }
 
-    /// <summary>Called after each step of a program. Returns a description if the program has waited for another one's mutex.</summary>
+    /// <summary>Called after each step of a program.</summary>
     /// <remarks>A release passes the permit straight to a waiter, so the semaphore becomes free only in a step of that waiter.</remarks>
-    public string? FindSharedMutex(string program)
+    public void CheckMutexes(string program, TimeSpan now)
     {
         foreach (var (field, (semaphore, holder)) in _mutexes)
         {
@@ -72,13 +78,10 @@ internal sealed class StaticStateMonitor
             if (isTaken == (holder is not null)) continue;
             Changed.Add(field.Name);
             _mutexes[field] = (semaphore, isTaken ? program : null);
-            if (!isTaken && holder != program)
-            {
-                return $"{holder} and {program} exclude each other with the static semaphore {field.Name}, which real processes would not "
-                    + "share. Make it an instance field, for example of a singleton service.";
-            }
+            if (isTaken || holder == program) continue;
+            SharedMutex ??= FormattableString.Invariant($"after {now.TotalSeconds:0.######} s, {holder} and {program} ")
+                + $"have excluded each other with the static semaphore {field.Name}, which real processes would not share. "
+                + "Make it an instance field, for example of a singleton service.";
         }
-
-        return null;
     }
 }

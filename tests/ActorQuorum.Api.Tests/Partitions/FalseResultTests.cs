@@ -1,8 +1,11 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Processors;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Hosting;
 using ActorQuorum.TestKit.Searches;
 using Akka.Actor;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using static ActorQuorum.Api.Tests.Partitions.SearchTests;
 
 namespace ActorQuorum.Api.Tests.Partitions;
@@ -78,6 +81,29 @@ public sealed class FalseResultTests
         FaultSearch.Run(test, isAwaited ? Quick : s_tolerant);
     }
 
+    [Fact]
+    public void A_failed_task_that_only_the_test_keeps_fails_the_search()
+    {
+        List<Task> workers = [];
+
+        Fail(Alone(async _ => workers.Add(Task.FromResult(0).ContinueWith(_ => throw new FormatException(), TaskScheduler.Default))))
+            .Message.ShouldContain("nothing awaited its task: FormatException");
+    }
+
+    [Fact]
+    public void An_error_that_a_loop_catches_and_logs_is_a_warning()
+    {
+        var test = Alone(async program =>
+        {
+            await program.StartHostAsync(_ => { });
+            var error = Record.Exception(void () => throw new FormatException());
+            program.Services.GetRequiredService<ILogger<FalseResultTests>>().Log(LogLevel.Error, default, "", error, (text, _) => text);
+        });
+
+        $"{Summarize(test, Quick)}".ShouldMatch("logged the error FormatException at .*FalseResultTests.cs:line");
+        $"{Summarize(test, s_tolerant)}".ShouldNotContain("logged");
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -100,7 +126,11 @@ public sealed class FalseResultTests
         var probe = kit.CreateTestProbe();
         cluster.StartProgram("app", async _ => probe.Tell("from the program"));
         cluster.RunFor(TimeSpan.FromSeconds(1));
-        cluster.Run(async _ => probe.Tell("from the test"));
+        cluster.Run(async program =>
+        {
+            await program.Store.GetAsync("key");
+            probe.Tell("from the test");
+        });
 
         probe.ExpectMsg("from the program");
         probe.LastSender.ShouldNotBe(kit.TestActor);

@@ -97,6 +97,23 @@ public sealed class HostTests
             .Message.ShouldContain("Unable to resolve");
 
     [Fact]
+    public void A_host_that_cannot_read_its_settings_is_restarted_although_no_fault_kills_it()
+    {
+        var summary = Summarize((cluster, faults) =>
+        {
+            var ann = cluster.StartHost("ann", builder => builder.AddQuorumClient("quorum").AddQuorumConfiguration("settings/"));
+            faults.Run(until: () => ann.IsCompleted);
+        }, Quick with { Faults = SearchFaults.Partitions });
+
+        summary.Timeouts.ShouldBePositive();
+    }
+
+    [Fact]
+    public void A_failed_start_of_the_actor_system_is_reported_with_its_cause() => Fail(Alone(program => program.StartHostAsync(builder =>
+        builder.Services.AddAkka("shop", akka => akka.AddStartup((Action<ActorSystem, IActorRegistry>)((_, _) =>
+            throw new FormatException("no shop"))))))).Message.Split('\n')[0].ShouldContain("no shop");
+
+    [Fact]
     public void Akka_Cluster_is_refused() => Fail(Alone(program => program.StartHostAsync(builder =>
         builder.Services.AddAkka("shop", akka => akka.WithActorRefProvider(ProviderSelection.Cluster.Instance)))))
         .Message.ShouldContain("Akka.Cluster needs real sockets");

@@ -22,21 +22,27 @@ public sealed class LibraryTests
         server.Requests.ShouldBe(3);
     }), Quick);
 
+    [Fact]
+    public void The_configured_timeout_of_a_hosts_HttpClient_expires_in_virtual_time() => FaultSearch.Run(Alone(async program =>
+    {
+        var http = await StartClientAsync(
+            program, new(program.Time) { Latency = TimeSpan.FromHours(1) },
+            client => client.ConfigureHttpClient(http => http.Timeout = TimeSpan.FromSeconds(2)));
+        var start = program.Time.GetTimestamp();
+        var request = http.GetAsync(s_address);
+        (await Assert.ThrowsAsync<TaskCanceledException>(() => request)).InnerException.ShouldBeOfType<TimeoutException>();
+        program.Time.GetElapsedTime(start).TotalSeconds.ShouldBe(2, tolerance: 0.1);
+    }), Quick);
+
     [Theory]
-    [InlineData(null, 100)]
-    [InlineData(2, 2)]
-    public void The_timeout_of_a_hosts_HttpClient_expires_in_virtual_time(int? configured, int expected) => FaultSearch.Run(
-        Alone(async program =>
-        {
-            var http = await StartClientAsync(program, new(program.Time) { Latency = TimeSpan.FromHours(1) }, client =>
-            {
-                if (configured is { } seconds) client.ConfigureHttpClient(http => http.Timeout = TimeSpan.FromSeconds(seconds));
-            });
-            var start = program.Time.GetTimestamp();
-            var request = http.GetAsync(s_address);
-            (await Assert.ThrowsAsync<TaskCanceledException>(() => request)).InnerException.ShouldBeOfType<TimeoutException>();
-            program.Time.GetElapsedTime(start).TotalSeconds.ShouldBe(expected, tolerance: 0.1);
-        }), Quick);
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_hosts_HttpClient_without_a_configured_timeout_waits(bool isSwitchedOffLater) => FaultSearch.Run(Alone(async program =>
+    {
+        var http = await StartClientAsync(program, new(program.Time) { Latency = TimeSpan.FromSeconds(120) }, _ => { });
+        if (isSwitchedOffLater) http.Timeout = Timeout.InfiniteTimeSpan;
+        (await http.GetAsync(s_address)).StatusCode.ShouldBe(HttpStatusCode.OK);
+    }), Quick);
 
     [Fact]
     public void Any_other_HttpClient_is_told_to_change_its_timeout() => Fail(Alone(async program =>

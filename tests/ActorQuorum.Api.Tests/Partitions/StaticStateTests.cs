@@ -14,18 +14,40 @@ public sealed class StaticStateTests
 {
     private static readonly SemaphoreSlim s_contended = new(1);
     private static readonly SemaphoreSlim s_uncontended = new(1);
+    private static readonly SemaphoreSlim s_foreign = new(1);
     private static readonly SemaphoreSlim s_leaked = new(1);
     private static readonly Dictionary<string, int> s_prices = new() { ["tea"] = 3 };
     private static readonly JsonSerializerOptions s_json = new();
     private static int s_seedsRun;
 
     [Fact]
-    public void Programs_that_exclude_each_other_with_a_static_semaphore_fail() => Fail((cluster, faults) =>
+    public void Programs_that_exclude_each_other_with_a_static_semaphore_fail_unless_that_is_tolerated()
     {
-        cluster.StartProgram("ann", program => WriteAsync(program, s_contended));
-        cluster.StartProgram("bob", program => WriteAsync(program, s_contended));
-        faults.Run();
-    }).Message.ShouldContain("exclude each other with the static semaphore StaticStateTests.s_contended");
+        s_contended.CurrentCount.ShouldBe(1);
+        Action<SimulatedCluster, SeededFaults> test = (cluster, faults) =>
+        {
+            cluster.StartProgram("ann", program => WriteAsync(program, s_contended));
+            cluster.StartProgram("bob", program => WriteAsync(program, s_contended));
+            faults.Run();
+        };
+
+        Fail(test).Message.ShouldContain("excluded each other with the static semaphore StaticStateTests.s_contended");
+        FaultSearch.Run(test, Quick with { Tolerates = error => error.Message.Contains("s_contended") });
+    }
+
+    [Fact]
+    public void Another_test_that_uses_a_static_semaphore_does_not_fail_the_search()
+    {
+        var runs = 0;
+        FaultSearch.Run((cluster, faults) =>
+        {
+            // As with a test on another thread, the semaphore changes during the programs' steps in only one run.
+            var isDisturbed = runs++ == 0;
+            cluster.StartProgram("ann", _ => isDisturbed ? s_foreign.WaitAsync() : Task.CompletedTask);
+            cluster.StartProgram("bob", _ => Task.FromResult(isDisturbed ? s_foreign.Release() : 0));
+            faults.Run();
+        }, Quick);
+    }
 
     [Fact]
     public void One_program_may_use_a_static_semaphore() =>
@@ -52,14 +74,19 @@ public sealed class StaticStateTests
     }, Quick).Warnings.ShouldNotContain(warning => warning.Contains("static"));
 
     [Fact]
-    public void An_initializer_that_needs_the_application_is_not_run_early() => FaultSearch.Run(Alone(async program =>
+    public void The_search_runs_no_initializer_by_itself() => FaultSearch.Run(Alone(async program =>
     {
         Startup.Region = "north";
+        if (program.Name == "never") await program.Store.PutAsync("connection", ReadConnection());
         await program.Store.PutAsync("region", ReadRegion());
+        Startup.HasConnected.ShouldBeFalse();
     }), Quick);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static string ReadRegion() => Settings.Region;
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static string ReadConnection() => Database.Connection;
 
     private static async Task WriteAsync(ProgramContext program, SemaphoreSlim mutex)
     {
@@ -70,14 +97,21 @@ public sealed class StaticStateTests
 
     public sealed class Deduplicator : BackgroundService
     {
-        private static HashSet<int> Seen { get; } = [];
+        private static Lazy<HashSet<int>> Seen { get; } = new(() => []);
 
-        protected override async Task ExecuteAsync(CancellationToken stoppingToken) => Seen.Add(1);
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken) => Seen.Value.Add(Seen.Value.Count);
     }
 
     private static class Startup
     {
         public static string? Region { get; set; }
+
+        public static bool HasConnected { get; set; }
+    }
+
+    private static class Database
+    {
+        public static readonly string Connection = $"{Startup.HasConnected = true}";
     }
 
     private static class Settings

@@ -31,6 +31,12 @@ internal sealed class CallSite(CallKind kind, string description, bool isForAppl
 
     public bool IsForApplication => isForApplication;
 
+    /// <summary>Identifies the operation and the application's line, whoever has called that line. Null if it is unknown.</summary>
+    public string? Line { get; init; }
+
+    /// <summary>Whether the line's caller is known. A line in a loop has no known caller from the loop's first await on.</summary>
+    public bool HasCaller { get; init; }
+
     public override string ToString() => description;
 }
 
@@ -60,13 +66,16 @@ internal sealed class CallSites
         var frames = stack.Where(IsOfApplication).Select(Identify).OfType<Frame>().Take(FramesPerSite).ToList();
         var isForApplication = frames.Count > 0 || kind == CallKind.Lock || operation == nameof(CommandKind.Append);
         var library = frames.Count > 0 ? null : stack.Select(frame => frame.GetMethod()!.DeclaringType!).FirstOrDefault(IsLibraryMethod);
-        var hasOffset = frames is [{ Offset: not NoOffset }, ..];
-        var key = (operation, hasOffset ? "" : keyWord, frames.ElementAtOrDefault(0), frames.ElementAtOrDefault(1), library);
+
+        // After a helper's first await, the stack no longer shows its caller, so the key must tell the callers apart.
+        var hasLines = frames is [{ Offset: not NoOffset }, { Offset: not NoOffset }];
+        var key = (operation, hasLines ? "" : keyWord, frames.ElementAtOrDefault(0), frames.ElementAtOrDefault(1), library);
         if (_known.TryGetValue(key, out var site) || _known.Count == MaxSites) return site;
 
         var places = ListFrames(withLines: true).Where(IsOfApplication).Take(FramesPerSite).Select(Describe).ToList();
         var place = places.Count > 0 ? $"at {string.Join(", called at ", places)}" : $"by {library?.DeclaringType?.Name ?? "a library"}";
-        return _known[key] = new(kind, $"{text} {place}", isForApplication);
+        var line = frames is [{ Offset: not NoOffset } inner, ..] ? $"{operation} {inner}" : null;
+        return _known[key] = new(kind, $"{text} {place}", isForApplication) { Line = line, HasCaller = frames.Count > 1 };
     }
 
     /// <summary>The frames below a switch of the execution context belong to whatever has completed the awaited task.</summary>

@@ -15,6 +15,9 @@ internal interface IProgramObserver
 
     void OnLockLost(string program);
 
+    /// <summary>Called with the type and the line of an exception that the application has only logged.</summary>
+    void OnLoggedError(string description);
+
     /// <summary>Called when an outage has ended a program. Returns whether the program will be started again.</summary>
     bool TryRestart(string program);
 }

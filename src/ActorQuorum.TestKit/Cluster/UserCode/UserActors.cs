@@ -93,6 +93,7 @@ internal sealed class UserActors(UserProcess process)
     /// <summary>Every failure of an actor reaches its parent as a system message, even if the supervisor strategy logs nothing.</summary>
     public void ReportFailedChildren(IRunnable mailbox)
     {
+        if (!process.Host.IsStrict) return;
         foreach (var error in AkkaInternals.FindFailuresOfChildren(mailbox))
             process.OnSupervised(error, isOfUser: error is ActorInitializationException);
     }

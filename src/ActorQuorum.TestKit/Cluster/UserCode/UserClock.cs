@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using System.Reflection;
 using ActorQuorum.TestKit.Runtime;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
@@ -35,14 +37,16 @@ internal sealed class UserClock(UserProcess process) : TimeProvider
     /// </summary>
     private sealed class PeriodicTicks(UserProcess process, ITimer inner, object state) : ITimer
     {
-        private readonly System.Reflection.FieldInfo _isSignaled = PrivateMembers.GetField(state.GetType(), "_signaled");
+        private readonly FieldInfo _isSignaled = PrivateMembers.GetField(state.GetType(), "_signaled");
 
         public bool Change(TimeSpan dueTime, TimeSpan period) => inner.Change(dueTime, period);
 
         public void Dispose()
         {
-            if (process.Host.Thread.IsCurrent && !process.Process.IsStopped) inner.Dispose();
-            else _isSignaled.SetValue(state, true);
+            if (process.Process.IsStopped || (!process.Host.Thread.IsCurrent && IsInFinalizer())) _isSignaled.SetValue(state, true);
+            else inner.Dispose();
+
+            static bool IsInFinalizer() => new StackTrace().GetFrames().Any(frame => frame.GetMethod()?.Name == "Finalize");
         }
 
         public ValueTask DisposeAsync()

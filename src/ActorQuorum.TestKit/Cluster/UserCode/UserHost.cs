@@ -140,6 +140,14 @@ internal sealed class UserHost
             root);
     }
 
+    /// <summary>Notes an exception that the application has caught and logged as an error, as a loop does in order to go on.</summary>
+    public void OnLoggedError(Exception error)
+    {
+        if (Observer is null || LostExceptions.IsAllowed(error, Tolerates)) return;
+        var root = error.GetBaseException();
+        if (UserSite.Of(root) is { HasUserCode: true } site) Observer.OnLoggedError($"{root.GetType().Name} {site}");
+    }
+
     /// <summary>Fails the run at the end of the step.</summary>
     public void Fail(string description, Exception? cause)
     {

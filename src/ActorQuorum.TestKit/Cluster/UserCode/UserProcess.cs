@@ -2,6 +2,7 @@ using ActorQuorum.Scheduling;
 using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Runtime;
+using Akka.Actor;
 using Akka.Dispatch;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
@@ -50,6 +51,12 @@ internal sealed class UserProcess
 
     /// <summary>Whether the process works beyond its main function, as a host or an actor system does.</summary>
     public bool IsService { get; set; }
+
+    /// <summary>Whether the process is building or starting a host.</summary>
+    public bool IsStartingHost { get; set; }
+
+    /// <summary>The implicit sender while the test runs its own code in this process, such as Akka.TestKit's TestActor.</summary>
+    public ActorCell? TestActor { get; set; }
 
     /// <summary>Begins a graceful stop, or is null if the program has no host.</summary>
     public Action? RequestStop { get; set; }
@@ -125,7 +132,7 @@ internal sealed class UserProcess
 
     private void EndStep()
     {
-        if (Host.Statics?.FindSharedMutex(Name) is { } sharing) Host.Suspect(sharing);
+        Host.Statics?.CheckMutexes(Name, Simulation.Now);
         Host.ThrowIfFailed();
     }
 

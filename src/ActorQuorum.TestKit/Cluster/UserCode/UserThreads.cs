@@ -169,7 +169,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
             SchedulingContext.Ambient = threads.Owner.Library;
             AkkaInternals.Random.Value = threads.Host.TaskOrder;
             _randoms = threads.Host.Randoms.Attach();
-            InternalCurrentActorCellKeeper.Current = null;
+            InternalCurrentActorCellKeeper.Current = threads.Owner.TestActor;
             threads.Host.Blocked.BeginStep();
             RuntimeEvents.Observer = threads;
         }

@@ -1,0 +1,38 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+
+namespace ActorQuorum.TestKit.Runtime;
+
+/// <summary>Says whether a type's static constructor has run, without running it.</summary>
+/// <remarks>.NET has no API for that, so this reads a flag of the runtime's method table, after checking it on a type of its own.</remarks>
+internal static class TypeInitializers
+{
+    private const string MethodTable = "System.Runtime.CompilerServices.MethodTable";
+    private const int InitializedFlag = 1;
+
+    private static readonly Lazy<int> s_flagsPointerOffset = new(FindOffset);
+
+    public static bool HasRun(Type type) => type.TypeInitializer is null || ReadFlag(type, s_flagsPointerOffset.Value);
+
+    private static bool ReadFlag(Type type, int offset) =>
+        (Marshal.ReadInt32(Marshal.ReadIntPtr(type.TypeHandle.Value, offset)) & InitializedFlag) != 0;
+
+    private static int FindOffset()
+    {
+        var table = Type.GetType(MethodTable) ?? throw PrivateMembers.Lacks(typeof(Task), MethodTable);
+        var offset = PrivateMembers.GetField(table, "AuxiliaryData").GetCustomAttribute<FieldOffsetAttribute>()?.Value;
+        if (offset is { } known && !ReadFlag(typeof(Probe), known))
+        {
+            RuntimeHelpers.RunClassConstructor(typeof(Probe).TypeHandle);
+            if (ReadFlag(typeof(Probe), known)) return known;
+        }
+
+        throw PrivateMembers.Lacks(typeof(Task), "the flag of an initialized type");
+    }
+
+    private static class Probe
+    {
+        public static readonly object Value = new();
+    }
+}
