@@ -20,6 +20,8 @@ namespace ActorQuorum.Searches;
 /// <summary>One seed of a simulated run, or one comparison with a model on random inputs. It throws if a check fails.</summary>
 internal sealed record Search(string Kind, string Name, Action Run)
 {
+    private static readonly SearchContext s_hosts = new(HostSearchTests.RunSeed, HostSearchTests.Options);
+
     /// <summary>This kind turns on events of the runtime, which would add to the allocations that other searches count.</summary>
     private const string LoneKind = "indexbuffers";
 
@@ -124,7 +126,11 @@ internal sealed record Search(string Kind, string Name, Action Run)
 
     private static void RunHosts(ulong seed)
     {
-        var outcome = SeedOutcome.Run(HostSearchTests.RunSeed, HostSearchTests.Options, seed, only: null);
-        if (outcome.Failure is { } failure) Assert.Fail(failure.Description);
+        // The seeds share one survey, whose state is not thread-safe.
+        lock (s_hosts)
+        {
+            if (s_hosts.Planner is null && s_hosts.Survey().Failure is { } withoutFaults) Assert.Fail(withoutFaults.Description);
+            if (SeedOutcome.Run(s_hosts, seed, only: null).Failure is { } failure) Assert.Fail(failure.Description);
+        }
     }
 }

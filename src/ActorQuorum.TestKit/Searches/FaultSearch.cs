@@ -17,9 +17,6 @@ public static class FaultSearch
     private const int MaxNameLength = 80;
     private const int MaxNamedFields = 5;
 
-    /// <summary>The same for every range of seeds, so that a seed gets the same faults when it is replayed alone.</summary>
-    private const ulong SurveySeed = 1;
-
     private const string NoReplay =
         "two runs of this seed differ, so a failure could not be replayed. Look for Guid.NewGuid, DateTime.UtcNow, Stopwatch, "
         + "new Random(), static fields, and objects that outlive a run. "
@@ -45,11 +42,13 @@ public static class FaultSearch
         if (options.FindProblem() is { } problem) throw new ArgumentException($"{problem}.", nameof(options));
         var search = new SearchContext(test, options);
         search.Statics.Include(test);
-        if (options.Faults != SearchFaults.None) Survey(search, name);
+        var end = options.FirstSeed + (ulong)options.Seeds;
+        var includesSurveySeed = options.FirstSeed <= SearchContext.SurveySeed && SearchContext.SurveySeed < end;
+        if (options.Faults != SearchFaults.None && search.Survey() is { Failure: not null } survey && includesSurveySeed)
+            throw Report(survey, search, name);
 
         var summary = new SearchSummary(name, options, search.Statics.Changed);
         SeedOutcome? simplest = null;
-        var end = options.FirstSeed + (ulong)options.Seeds;
         for (var seed = options.FirstSeed; seed < end && simplest is not { Faults.Count: <= FewFaults }; seed++)
         {
             var outcome = SeedOutcome.Run(search, seed, only: null);
@@ -79,16 +78,6 @@ public static class FaultSearch
             && ulong.TryParse(ends[^1], CultureInfo.InvariantCulture, out var last) && last >= first && last - first < int.MaxValue
             ? options with { FirstSeed = first, Seeds = (int)(last - first + 1) }
             : throw new InvalidOperationException($"{SeedsVariable} is '{variable}': use a seed such as 17, or a range such as 1..300.");
-    }
-
-    /// <summary>Runs the test without faults to list its call sites. That run's failure counts only if its seed was asked for.</summary>
-    private static void Survey(SearchContext search, string name)
-    {
-        var options = search.Options;
-        var outcome = SeedOutcome.Run(search, SurveySeed, only: []);
-        var isAskedFor = options.FirstSeed <= SurveySeed && SurveySeed < options.FirstSeed + (ulong)options.Seeds;
-        if (outcome.Failure is not null && isAskedFor) throw Report(outcome, search, name);
-        search.Planner = new(options.Faults, options.Duration, outcome.Coverage.Sites);
     }
 
     /// <summary>Runs a seed again. A shared mutex counts only if it shows again, because a parallel test can use that mutex too.</summary>

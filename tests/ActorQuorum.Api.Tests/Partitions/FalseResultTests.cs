@@ -156,7 +156,11 @@ public sealed class FalseResultTests
         public Child()
         {
             Receive<bool>(isAsync => !isAsync, (Action<bool>)(_ => throw new FormatException()));
-            ReceiveAsync<bool>(async _ => throw new FormatException());
+            ReceiveAsync<bool>(async _ =>
+            {
+                await Task.Yield();
+                throw new FormatException();
+            });
         }
     }
 

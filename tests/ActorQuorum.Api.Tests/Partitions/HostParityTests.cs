@@ -76,7 +76,7 @@ public sealed class HostParityTests
         return (cluster.Now - start).TotalSeconds;
     }
 
-    private static IServiceCollection Register(IHostApplicationBuilder builder)
+    private static IServiceCollection Register(HostApplicationBuilder builder)
     {
         builder.AddQuorumClient("127.0.0.1:1;RequestTimeout=7s;PrefersLeader=false");
         builder.Services.AddQuorumDiscovery().AddLeaderHostedService<Idle>().AddHealthChecks().AddActorQuorum();

@@ -70,7 +70,7 @@ public sealed class StaticStateTests
         s_seedsRun++;
         cluster.StartProgram("app", program => program.Store.PutAsync("price", JsonSerializer.Serialize(s_prices["tea"], s_json)));
         faults.Run();
-        s_seedsRun++;
+        (++s_seedsRun).ShouldBePositive();
     }, Quick).Warnings.ShouldNotContain(warning => warning.Contains("static"));
 
     [Fact]
