@@ -13,6 +13,7 @@ public sealed class TimelinePageTests(Browser browser)
     {
         var failure = Should.Throw<SimulationFailedException>(() => FaultSearch.Run((cluster, faults) =>
         {
+            // The first start is killed before it sends its put.
             var starts = 0;
             cluster.StartProgram("shop", program => program.Store.PutAsync(Markup, $"{++starts}"));
             faults.Run();
@@ -24,7 +25,7 @@ public sealed class TimelinePageTests(Browser browser)
 
         (await page.Locator(".names text").AllTextContentsAsync()).ShouldBe(["n1", "n2", "n3", "shop", "test"]);
         (await page.Locator(":target title").TextContentAsync()).ShouldStartWith("is killed");
-        (await page.Locator(".call + text").First.TextContentAsync()).ShouldStartWith($"put '{Markup}' = '1'");
+        (await page.Locator(".call + text").First.TextContentAsync()).ShouldStartWith($"put '{Markup}' = '2'");
         (await page.Locator("img").CountAsync()).ShouldBe(0);
     }
 }

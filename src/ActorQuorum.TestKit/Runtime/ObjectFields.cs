@@ -12,10 +12,25 @@ internal static class ObjectFields
 
     /// <summary>Returns the items of an array, or the values of an object's fields.</summary>
     public static IEnumerable<object?> Read(object owner) =>
-        owner is Array items ? items.Cast<object?>() : s_fields.GetOrAdd(owner.GetType(), List).Select(field => field.GetValue(owner));
+        (owner is Array items ? items.Cast<object?>() : s_fields.GetOrAdd(owner.GetType(), List).Select(field => field.GetValue(owner)))
+        .Where(CanInspect);
 
     /// <summary>Whether a value of this type refers to no other object.</summary>
     public static bool IsScalar(Type type) => type.IsPrimitive || type.IsEnum || type == typeof(string);
+
+    /// <summary>From .NET 11 on, a suspended async method can be an object that has no <see cref="Type"/>.</summary>
+    private static bool CanInspect(object? value)
+    {
+        try
+        {
+            GC.KeepAlive(value?.GetType());
+            return true;
+        }
+        catch (NotSupportedException)
+        {
+            return false;
+        }
+    }
 
     private static FieldInfo[] List(Type type) =>
     [

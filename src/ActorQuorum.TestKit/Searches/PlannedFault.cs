@@ -2,7 +2,7 @@ using ActorQuorum.TestKit.Cluster.UserCode;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>What a fault does to the program that triggers it, or to the nodes that this program depends on.</summary>
+/// <summary>The effect of a fault on the program that triggers it, or on the nodes that this program depends on.</summary>
 internal enum FaultEffect
 {
     /// <summary>Writes take effect and then time out, while the program keeps its locks.</summary>
@@ -41,7 +41,7 @@ internal enum CallMoment
 }
 
 /// <summary>One fault of a seed, and when it begins. Shrinking a failure means running the seed with some of these.</summary>
-/// <param name="Effect">What the fault does.</param>
+/// <param name="Effect">The effect of the fault.</param>
 /// <param name="Seed">Determines its length and its other details, so that they stay the same when other faults are dropped.</param>
 internal sealed record PlannedFault(FaultEffect Effect, ulong Seed)
 {

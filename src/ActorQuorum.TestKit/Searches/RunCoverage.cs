@@ -2,7 +2,7 @@ using ActorQuorum.TestKit.Cluster.UserCode;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>What has happened at one call site in one run. The counts cover the period in which faults can begin.</summary>
+/// <summary>The calls at one call site in one run. The counts cover the period in which faults can begin.</summary>
 internal sealed class SiteCalls(CallSite site)
 {
     public CallSite Site => site;
@@ -14,7 +14,7 @@ internal sealed class SiteCalls(CallSite site)
     public bool IsHit { get; set; }
 }
 
-/// <summary>What the faults of one run have reached. It does not refer to the cluster.</summary>
+/// <summary>The faults, call sites and errors of one run, without any reference to the cluster.</summary>
 internal sealed class RunCoverage
 {
     private readonly OrderedDictionary<CallSite, SiteCalls> _sites = [];

@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Statics;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>What all runs of one search share. It refers to no cluster, so that each run can be collected.</summary>
+/// <summary>The state that all runs of one search share. It refers to no cluster, so that each run can be collected.</summary>
 internal sealed class SearchContext(Action<SimulatedCluster, SeededFaults> test, SearchOptions options)
 {
     /// <summary>The same for every range of seeds, so that a seed gets the same faults when it is replayed alone.</summary>

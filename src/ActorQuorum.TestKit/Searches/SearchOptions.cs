@@ -72,8 +72,8 @@ public sealed record SearchOptions
 
     /// <summary>Selects exceptions that your actors, tasks, streams, leader services, projections and processors may throw.</summary>
     /// <remarks>
-    /// A cancellation is always allowed. So is a supervised <see cref="QuorumException"/> other than <see cref="QuorumError.TooLarge"/> and
-    /// <see cref="QuorumError.UnknownProcessor"/>, because faults cause them in correct code too.
+    /// Faults cause cancellations and most kinds of <see cref="QuorumException"/> in correct code too, so supervised code may always throw
+    /// those, except for <see cref="QuorumError.TooLarge"/> and <see cref="QuorumError.UnknownProcessor"/>.
     /// </remarks>
     public Func<Exception, bool>? Tolerates { get; init; }
 

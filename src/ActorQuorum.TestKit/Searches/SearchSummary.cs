@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Cluster.UserCode;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>What a <see cref="FaultSearch"/> that has passed has covered. <see cref="ToString"/> returns it as text.</summary>
+/// <summary>The coverage of a <see cref="FaultSearch"/> that has passed. <see cref="ToString"/> returns it as text.</summary>
 /// <remarks>The counts are totals over all seeds, and include only what happened during <see cref="SeededFaults.Run"/>.</remarks>
 public sealed class SearchSummary
 {
@@ -46,7 +46,7 @@ public sealed class SearchSummary
     /// <summary>The number of places from which the programs called the cluster, apart from a library's own leases.</summary>
     public int CallSites => _isHit.Count;
 
-    /// <summary>The call sites at which no fault began. Each has an example of its call, and its file and line if they are known.</summary>
+    /// <summary>The call sites at which no fault began, each with an example of its call and, if known, its file and line.</summary>
     public IReadOnlyList<string> MissedCallSites =>
         [.. _isHit.Keys.Where(IsMissed).OrderByDescending(site => site.IsForApplication).Select(site => $"{site}")];
 
