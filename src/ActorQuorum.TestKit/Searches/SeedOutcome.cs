@@ -74,6 +74,7 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
         var cluster = SeededTest.Start(seed, options.Start);
         var host = cluster.UserHost;
         host.IsStrict = true;
+        host.Thread.IgnoresRealTimers = true;
         host.Tolerates = options.Tolerates;
         host.Statics = search.Statics;
         search.Statics.BeginRun();

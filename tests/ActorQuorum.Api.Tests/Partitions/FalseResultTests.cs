@@ -4,6 +4,7 @@ using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;
 using ActorQuorum.TestKit.Searches;
 using Akka.Actor;
+using Akka.Pattern;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using static ActorQuorum.Api.Tests.Partitions.SearchTests;
@@ -36,6 +37,24 @@ public sealed class FalseResultTests
         cluster.RunFor(TimeSpan.FromSeconds(1));
         hasResumed.Value.ShouldBeFalse();
     }
+
+    /// <summary>Akka.Persistence guards each call with such a timer, which fires if a seed takes long on a busy machine.</summary>
+    [Fact]
+    public void The_real_timer_of_a_killed_programs_circuit_breaker_does_not_fail_the_search() => FaultSearch.Run((cluster, faults) =>
+    {
+        Task call = null!;
+        var app = cluster.StartProgram("app", program =>
+        {
+            var breaker = new CircuitBreaker(
+                program.CreateActorSystem().Scheduler, maxFailures: 5, TimeSpan.FromMilliseconds(50), TimeSpan.FromHours(1));
+            call = breaker.WithCircuitBreaker(_ => new TaskCompletionSource().Task);
+        });
+        cluster.RunUntil(() => app.IsCompleted, "the call has begun");
+        cluster.Crash(app);
+
+        Should.Throw<AggregateException>(() => call.Wait());
+        faults.Run();
+    }, Quick);
 
     [Fact]
     public void A_program_that_disposes_its_PeriodicTimer_ends_the_wait() => new SimulatedCluster(nodes: 1, seed: 1).Run(async program =>

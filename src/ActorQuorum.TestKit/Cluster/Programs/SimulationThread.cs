@@ -23,6 +23,12 @@ internal sealed class SimulationThread(Simulation simulation)
     /// <summary>The name and stack of the first other thread on which a program ran, or null.</summary>
     public string? ForeignStack => _foreignStack;
 
+    /// <summary>
+    /// Whether a real timer may fire without failing the run. A search rejects the application's timers when they start, so any that fires
+    /// is a library's watchdog, such as Akka's circuit breaker around a call that a killed program has left unfinished.
+    /// </summary>
+    public bool IgnoresRealTimers { get; set; }
+
     public bool IsCurrent => _simulation.TryGetTarget(out var running) && running.ThreadId == Environment.CurrentManagedThreadId;
 
     /// <summary>Whether the running code stems from a program, on whatever thread.</summary>
@@ -33,11 +39,14 @@ internal sealed class SimulationThread(Simulation simulation)
     /// <summary>Runs a step of a program.</summary>
     public void Run(Action step) => ExecutionContext.Run(Context, static step => ((Action)step!)(), step);
 
-    /// <summary>Returns whether this is the simulation's thread. If not, the run fails.</summary>
+    /// <summary>Returns whether this is the simulation's thread. If not, the run fails, unless a real timer is ignored.</summary>
     public bool CheckCurrent()
     {
         if (IsCurrent) return true;
-        _foreignStack ??= $"'{Thread.CurrentThread.Name ?? "a new Thread"}'\n{Environment.StackTrace}";
+        if (_foreignStack is not null) return false;
+        var stack = Environment.StackTrace;
+        if (!IgnoresRealTimers || !stack.Contains("System.Threading.TimerQueueTimer", StringComparison.Ordinal))
+            _foreignStack = $"'{Thread.CurrentThread.Name ?? "a new Thread"}'\n{stack}";
         return false;
     }
 
