@@ -3,18 +3,25 @@ using Xunit.Sdk;
 
 namespace ActorQuorum.Searches;
 
-/// <summary>The tests that have the trait <c>Kind=search</c>. Most compare the code with a model on random inputs.</summary>
+/// <summary>The xunit tests of other projects that the coverage gate and the mutation run execute too.</summary>
+/// <remarks>
+/// <c>[Trait("Kind", "search")]</c> marks a comparison with a model on random inputs. <c>[Trait("Kind", "gate")]</c> marks an ordinary
+/// unit test that should count in the coverage gate. Put either on a class or a method in one of the assemblies below.
+/// The class needs a constructor without parameters, and may be <see cref="IDisposable"/>. Fixtures are not supported.
+/// </remarks>
 internal static class ModelSearches
 {
     public const string Kind = "models";
 
-    public static IEnumerable<Search> Standard => from method in Methods from row in GetRows(method) select Create(method, row);
+    public static IEnumerable<Search> Standard =>
+        from method in Methods from row in GetRows(method) select Create(method, row, $"test {method.Name}");
 
     private static IEnumerable<MethodInfo> Methods =>
-        from assembly in (string[])["ActorQuorum.Core.Tests", "ActorQuorum.Tests", "ActorQuorum.Fuzz.Tests"]
-        from type in Assembly.Load(assembly).GetExportedTypes()
+        from assembly in (string[])["Core.Tests", "Tests", "Fuzz.Tests", "AkkaHosting.Tests"]
+        from type in Assembly.Load($"ActorQuorum.{assembly}").GetExportedTypes()
         from method in type.GetMethods()
-        where method.CustomAttributes.Any(trait => trait.ConstructorArguments is [{ Value: "Kind" }, { Value: "search" }])
+        where method.IsDefined(typeof(FactAttribute)) && method.CustomAttributes.Concat(type.CustomAttributes)
+            .Any(trait => trait.ConstructorArguments is [{ Value: "Kind" }, { Value: "search" or "gate" }])
         select method;
 
     /// <summary>Returns one row of each test that takes a seed.</summary>
@@ -27,7 +34,7 @@ internal static class ModelSearches
             var rows = GetRows(method).ToList();
             var row = rows[(int)(seed % (ulong)rows.Count)];
             row[at] = seed;
-            yield return Create(method, row);
+            yield return Create(method, row, $"{Kind} {seed}");
         }
     }
 
@@ -35,8 +42,8 @@ internal static class ModelSearches
         from row in method.GetCustomAttributes<DataAttribute>().SelectMany(data => data.GetData(method)).DefaultIfEmpty([])
         select row.Concat(method.GetParameters().Skip(row.Length).Select(parameter => parameter.DefaultValue)).ToArray();
 
-    private static Search Create(MethodInfo method, object?[] row) =>
-        new(Kind, $"{method.DeclaringType!.Name}.{method.Name}({string.Join(", ", row)})", () => Invoke(method, row));
+    private static Search Create(MethodInfo method, object?[] row, string replay) =>
+        new(Kind, $"{method.DeclaringType!.Name}.{method.Name}({string.Join(", ", row)})", method.Name, replay, () => Invoke(method, row));
 
     private static void Invoke(MethodInfo method, object?[] row)
     {

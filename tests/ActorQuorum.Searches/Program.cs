@@ -10,6 +10,7 @@ var hasPassed = args switch
 {
     ["reach"] => Reach.Measure(),
     ["reach", var path] => Reach.Report(path),
+    ["test", var name] => Run(ModelSearches.Standard.Where(search => search.Name.Contains(name, StringComparison.Ordinal))),
     _ when !args.Skip(1).All(text => uint.TryParse(text, out _)) || args is [_, _, "0"] => Explain(),
     ["changes", var seed, .. { Length: <= 1 } count] =>
         await new ChangeTrial((int)Parse(seed), (int)Parse(count.FirstOrDefault(Changes))).RunAsync(),
@@ -33,7 +34,6 @@ static bool Run(IEnumerable<Search> searches)
     List<Search> all = [.. searches.Where(search => search.IsChosen)];
     var failures = Search.RunAll(all, Console.WriteLine);
     failures.ForEach(Console.WriteLine);
-    if (failures.Count > 0) Console.WriteLine("to replay one: dotnet run --project tests/ActorQuorum.Searches -- KIND SEED");
     Console.WriteLine($"{failures.Count} of {all.Count} seeds violate a guarantee");
     return failures.Count == 0 && all.Count > 0;
 }
@@ -43,6 +43,7 @@ static bool Explain()
     Console.Error.WriteLine($"""
         KIND SEED [COUNT]     runs seeds of one kind: {string.Join(", ", Search.Runs.Select(runs => runs.Kind))}
         models SEED           runs each comparison with a model on that seed
+        test NAME             runs the unit tests of the coverage gate whose names contain NAME
         new SEED [COUNT]      runs seeds of every kind, by default a few
         reach [FILE]          measures the branches that the standard searches run, or reads them from coverlet's file
         changes SEED [COUNT]  draws changes of the code, {Changes} by default, and runs the standard searches on them

@@ -17,8 +17,11 @@ using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches;
 
+/// <summary>A randomized test: its name on the command line, its number of seeds in CI, and the property that it checks.</summary>
+internal sealed record SearchKind(string Kind, int Seeds, string Property, Action<ulong> Run);
+
 /// <summary>One seed of a simulated run, or one comparison with a model on random inputs. It throws if a check fails.</summary>
-internal sealed record Search(string Kind, string Name, Action Run)
+internal sealed record Search(string Kind, string Name, string Property, string ReplayArguments, Action Run)
 {
     private static readonly SearchContext s_hosts = new(HostSearchTests.RunSeed, HostSearchTests.Options);
 
@@ -38,33 +41,44 @@ internal sealed record Search(string Kind, string Name, Action Run)
     ];
 
     /// <summary>Each kind of run, and the number of its seeds in the standard set.</summary>
-    public static (string Kind, int Seeds, Action<ulong> Run)[] Runs { get; } =
+    public static SearchKind[] Runs { get; } =
     [
-        ("faults", 24, seed => new SimulationRun(FullWorkload.For(seed)).Execute()),
-        ("single", 28, seed => new SimulationRun(FocusOnOneFault(seed)).Execute()),
-        ("pressure", 24, seed => new PressureRun(new() { Seed = seed, IsHarsh = true }).Execute()),
-        ("sick", 4, seed => new SickMinorityRun(new() { Seed = seed }).Execute()),
-        ("full", 1, seed => new FullStoreRun(new() { Seed = seed }).Execute()),
-        ("clusters", 8, seed => new JournalClustersRun(new() { Seed = seed, Duration = s_journalTime }).Execute()),
-        ("operators", 48, seed => new JournalOperatorRun(new() { Seed = seed, Duration = s_journalTime }).Execute()),
-        ("client", 20, seed => Require(ClientRun.Execute(seed))),
-        ("storm", 8, seed => Require(ClientRun.ExecuteStorm(seed))),
-        ("hosts", 8, RunHosts),
-        ("decisions", 4, seed => new ProjectionControlTests().Random_decisions_leave_the_view_that_they_promise((int)seed)),
-        ("constant", 4, seed => new VotingSimulationRun(new() { Seed = seed }).Execute()),
-        ("access", 4, seed => new AccessSearch().Only_permitted_requests_are_served((int)seed)),
-        ("logins", 12, seed => new OutdatedUsersTests().A_member_without_a_leader_revives_no_access((int)seed)),
-        ("revocations", 2, seed => new LoggedRevocationTests().A_replaying_node_allows_only_what_every_later_state_allows((int)seed)),
-        ("commands", 16, seed => new CommandSearch().Members_agree_and_each_command_does_what_it_says((int)seed)),
-        ("damage", 4, seed => new DamageSearch().Damage_is_never_taken_for_data((int)seed)),
-        ("disks", 40, seed => new DiskRollbackSearch().A_rollback_heals_or_waits_for_an_operator((int)seed)),
-        ("journal", 48, seed => new JournalSearch().The_journal_equals_its_model((int)seed).GetAwaiter().GetResult()),
-        ("losses", 6, seed => new JournalLossSearch().Lost_keys_and_wrong_files_give_no_wrong_state((int)seed).GetAwaiter().GetResult()),
-        ("restores", 8, seed => new JournalRestoreSearch().A_restore_loses_only_what_its_backup_lacks((int)seed)),
+        new("faults", 24, "Raft is safe and histories are linearizable under all faults",
+            seed => new SimulationRun(FullWorkload.For(seed)).Execute()),
+        new("single", 28, "Raft is safe and recovers from one kind of fault",
+            seed => new SimulationRun(FocusOnOneFault(seed)).Execute()),
+        new("pressure", 24, "The store stays correct under memory and disk pressure",
+            seed => new PressureRun(new() { Seed = seed, IsHarsh = true }).Execute()),
+        new("sick", 4, "A sick minority does not stop the cluster",
+            seed => new SickMinorityRun(new() { Seed = seed }).Execute()),
+        new("full", 1, "A full store rejects writes and recovers",
+            seed => new FullStoreRun(new() { Seed = seed }).Execute()),
+        new("clusters", 8, "Journals on several clusters lose no acknowledged event",
+            seed => new JournalClustersRun(new() { Seed = seed, Duration = s_journalTime }).Execute()),
+        new("operators", 48, "Operator actions lose no acknowledged event",
+            seed => new JournalOperatorRun(new() { Seed = seed, Duration = s_journalTime }).Execute()),
+        new("client", 20, "Client guarantees hold under faults",
+            seed => Require(ClientRun.Execute(seed))),
+        new("storm", 8, "Client guarantees hold under overload",
+            seed => Require(ClientRun.ExecuteStorm(seed))),
+        new("hosts", 8, "Hosted Akka applications keep their invariants under faults",
+            RunHosts),
+        Create("decisions", 4, () => new ProjectionControlTests().Random_decisions_leave_the_view_that_they_promise),
+        new("constant", 4, "Broadcast election has at most one leader",
+            seed => new VotingSimulationRun(new() { Seed = seed }).Execute()),
+        Create("access", 4, () => new AccessSearch().Only_permitted_requests_are_served),
+        Create("logins", 12, () => new OutdatedUsersTests().A_member_without_a_leader_revives_no_access),
+        Create("revocations", 2, () => new LoggedRevocationTests().A_replaying_node_allows_only_what_every_later_state_allows),
+        Create("commands", 16, () => new CommandSearch().Members_agree_and_each_command_does_what_it_says),
+        Create("damage", 4, () => new DamageSearch().Damage_is_never_taken_for_data),
+        Create("disks", 40, () => new DiskRollbackSearch().A_rollback_heals_or_waits_for_an_operator),
+        CreateAsync("journal", 48, () => new JournalSearch().The_journal_equals_its_model),
+        CreateAsync("losses", 6, () => new JournalLossSearch().Lost_keys_and_wrong_files_give_no_wrong_state),
+        Create("restores", 8, () => new JournalRestoreSearch().A_restore_loses_only_what_its_backup_lacks),
         .. from type in typeof(Search).Assembly.GetTypes()
            from method in type.GetMethods()
            from kind in method.GetCustomAttributes<SearchKindAttribute>()
-           select (kind.Name, kind.Seeds, method.CreateDelegate<Action<ulong>>()),
+           select new SearchKind(kind.Name, kind.Seeds, method.Name, method.CreateDelegate<Action<ulong>>()),
     ];
 
     /// <summary>The searches whose reach is measured, and which run on the random changes.</summary>
@@ -78,9 +92,11 @@ internal sealed record Search(string Kind, string Name, Action Run)
     /// <summary>The variable SEARCH_NAMES can have a pattern, to see what some searches do alone.</summary>
     public bool IsChosen => Regex.IsMatch(Name, Environment.GetEnvironmentVariable("SEARCH_NAMES") ?? "");
 
-    public static IEnumerable<Search> ForSeeds(string kind, ulong first, int count) => Enumerable.Range(0, count)
-        .Select(number => first + (ulong)number)
-        .Select(seed => new Search(kind, $"{kind} {seed}", () => Runs.Single(runs => runs.Kind == kind).Run(seed)));
+    public static IEnumerable<Search> ForSeeds(string kind, ulong first, int count) =>
+        from number in Enumerable.Range(0, count)
+        let seed = first + (ulong)number
+        let runs = Runs.Single(runs => runs.Kind == kind)
+        select new Search(kind, $"{kind} {seed}", runs.Property, $"{kind} {seed}", () => runs.Run(seed));
 
     /// <summary>Uses all processors. Returns the failures.</summary>
     public static List<string> RunAll(List<Search> searches, Action<string> report)
@@ -101,11 +117,18 @@ internal sealed record Search(string Kind, string Name, Action Run)
                 var clock = Stopwatch.StartNew();
                 using var limit = new Timer(_ => Environment.FailFast($"{search.Name} hangs"), null, s_maxTime, s_maxTime);
                 var error = Record.Exception(search.Run);
-                if (error is not null) failures.Enqueue($"{search.Name}: {error}");
+                if (error is not null) failures.Enqueue(FailureReport.Create(search, error));
                 report($"{search.Name}: {(error is null ? "passed" : "FAILED")} in {clock.Elapsed.TotalSeconds:0.0} s");
             }
         }
     }
+
+    /// <summary>Wraps a unit test that takes a seed. Each run gets a new instance of the test's class.</summary>
+    private static SearchKind Create(string kind, int seeds, Func<Action<int>> test) =>
+        new(kind, seeds, test().Method.Name, seed => test()((int)seed));
+
+    private static SearchKind CreateAsync(string kind, int seeds, Func<Func<int, Task>> test) =>
+        new(kind, seeds, test().Method.Name, seed => test()((int)seed).GetAwaiter().GetResult());
 
     /// <summary>Some faults need a healthy cluster, which is rare among all the others. So each kind gets its own seeds.</summary>
     private static SimulationOptions FocusOnOneFault(ulong seed)

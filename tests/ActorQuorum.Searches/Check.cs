@@ -1,0 +1,56 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
+using Xunit.Sdk;
+
+namespace ActorQuorum.Searches;
+
+/// <summary>Assertions whose failures say which expression was wrong, what was expected and what was found.</summary>
+/// <remarks>
+/// <see cref="FailureReport"/> adds the seed, the replay command and the violated property, which is the name of the kind's method.
+/// Shouldly's assertions also name their expression, so both styles are fine. Avoid xunit's <c>Assert</c>, which prints only values.
+/// To count an ordinary unit test in the coverage gate, see <see cref="ModelSearches"/>.
+/// </remarks>
+internal static class Check
+{
+    /// <param name="condition">What must be true.</param>
+    /// <param name="state">The values that explain a failure, as in <c>Check.That(sent &lt;= limit, (sent, limit))</c>.</param>
+    /// <param name="conditionText">Supplied by the compiler.</param>
+    /// <param name="stateText">Supplied by the compiler.</param>
+    public static void That(
+        [DoesNotReturnIf(false)] bool condition, object? state = null,
+        [CallerArgumentExpression(nameof(condition))] string conditionText = "",
+        [CallerArgumentExpression(nameof(state))] string stateText = "")
+    {
+        if (!condition) throw Failure(conditionText, "true", "false", state, stateText);
+    }
+
+    /// <summary>Compares like xunit, so sequences are equal when their items are.</summary>
+    public static void Equal<T>(
+        T expected, T actual, object? state = null,
+        [CallerArgumentExpression(nameof(expected))] string expectedText = "",
+        [CallerArgumentExpression(nameof(actual))] string actualText = "",
+        [CallerArgumentExpression(nameof(state))] string stateText = "")
+    {
+        if (EqualityComparer<T>.Default.Equals(expected, actual)) return;
+        if (Record.Exception(() => Assert.Equal(expected, actual)) is null) return;
+        var value = Format(expected);
+        var source = value.Equals(expectedText, StringComparison.OrdinalIgnoreCase) ? "" : $" (from {expectedText})";
+        throw Failure(actualText, value + source, Format(actual), state, stateText);
+    }
+
+    private static XunitException Failure(string subject, string expected, string actual, object? state, string stateText)
+    {
+        var context = state switch { null => "", string text => $"\nstate:    {text}", _ => $"\nstate:    {stateText} = {Format(state)}" };
+        return new($"{subject}\nexpected: {expected}\nactual:   {actual}{context}");
+    }
+
+    private static string Format(object? value) => value switch
+    {
+        null => "null",
+        string text => $"\"{text}\"",
+        byte[] bytes => Convert.ToHexString(bytes),
+        ITuple tuple => $"({string.Join(", ", Enumerable.Range(0, tuple.Length).Select(index => Format(tuple[index])))})",
+        System.Collections.IEnumerable items => $"[{string.Join(", ", items.Cast<object?>().Select(Format))}]",
+        _ => $"{value}",
+    };
+}

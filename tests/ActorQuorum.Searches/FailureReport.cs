@@ -1,0 +1,43 @@
+using System.Diagnostics;
+using ActorQuorum.Mutants.Tests.Compilation;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
+
+namespace ActorQuorum.Searches;
+
+/// <summary>Describes a failed run: its seed, the violated property, the failed assertion with its values, and how to replay it.</summary>
+internal static class FailureReport
+{
+    public static string Create(Search search, Exception error)
+    {
+        var cause = error.GetBaseException();
+        return $"""
+            FAILED {search.Name}
+            property: {search.Property.Replace('_', ' ')}
+            replay:   dotnet run --project tests/ActorQuorum.Searches -- {search.ReplayArguments}
+            at:       {QuoteFailedStatement(cause) ?? "(no test source in the stack trace)"}
+            {error}
+
+            """;
+    }
+
+    /// <summary>Finds the innermost test code in the stack trace, so that even a bare assertion says what it has compared.</summary>
+    private static string? QuoteFailedStatement(Exception error)
+    {
+        foreach (var frame in new StackTrace(error, fNeedFileInfo: true).GetFrames())
+        {
+            // CI builds map the repository's root to "/_/", so only the end of the path is reliable.
+            var file = frame.GetFileName()?.Replace('\\', '/') ?? "";
+            var start = file.LastIndexOf("/tests/", StringComparison.Ordinal);
+            if (start < 0 || frame.GetMethod()?.DeclaringType == typeof(Check)) continue;
+            var (path, line) = (file[(start + 1)..], frame.GetFileLineNumber());
+            if (!File.Exists(Path.Combine(SourceTree.Root, path))) continue;
+            var statement = GuardedCode.Parse(path).DescendantNodes().FirstOrDefault(node =>
+                node is ExpressionStatementSyntax or LocalDeclarationStatementSyntax or ArrowExpressionClauseSyntax
+                && node.GetLocation().GetLineSpan().StartLinePosition.Line + 1 == line);
+            return $"{path}:{line}: {statement?.WithoutTrivia().NormalizeWhitespace(eol: " ")}";
+        }
+
+        return null;
+    }
+}
