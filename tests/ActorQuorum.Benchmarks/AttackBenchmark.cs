@@ -5,7 +5,6 @@ using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Tests;
 using Google.Protobuf;
 
 namespace ActorQuorum.Benchmarks;

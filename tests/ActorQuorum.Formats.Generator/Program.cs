@@ -1,6 +1,5 @@
 using ActorQuorum.Formats.Generator.Builds;
 using ActorQuorum.Formats.Generator.Scenarios;
-using ActorQuorum.Tests.Common;
 
 const string Usage = """
     usage: dotnet run --project tests/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]

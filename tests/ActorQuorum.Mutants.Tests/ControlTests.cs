@@ -1,5 +1,3 @@
-using ActorQuorum.Mutants.Tests.Compilation;
-
 namespace ActorQuorum.Mutants.Tests;
 
 /// <summary>Verifies that mutants fail because of their bugs, and not because of how they are compiled.</summary>

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.Loader;
 
-namespace ActorQuorum.Mutants.Tests.Compilation;
+namespace ActorQuorum.Mutants.Tests;
 
 /// <summary>
 /// The assemblies that contain a bug, and the <see cref="ActiveBug"/> that turns it on. Most bugs share one build, because compiling takes

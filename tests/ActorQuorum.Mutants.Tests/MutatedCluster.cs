@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
-using ActorQuorum.Mutants.Tests.Compilation;
 
 namespace ActorQuorum.Mutants.Tests;
 

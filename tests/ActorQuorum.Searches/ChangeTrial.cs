@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using ActorQuorum.Mutants.Tests.Compilation;
 
 namespace ActorQuorum.Searches;
 
@@ -13,7 +12,7 @@ internal sealed class ChangeTrial(int seed, int count)
     private static readonly TimeSpan s_maxSearch = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan s_startTime = TimeSpan.FromSeconds(10);
 
-    private readonly string _folder = Path.Combine(SourceTree.Root, "artifacts", "changes");
+    private readonly string _folder = Path.Combine(Repository.Root, "artifacts", "changes");
     private readonly ConcurrentDictionary<Search, SearchResult> _controls = [];
     private readonly ConcurrentDictionary<int, string> _found = [];
 

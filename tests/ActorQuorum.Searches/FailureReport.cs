@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using ActorQuorum.Mutants.Tests.Compilation;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
@@ -31,7 +30,7 @@ internal static class FailureReport
             var start = file.LastIndexOf("/tests/", StringComparison.Ordinal);
             if (start < 0 || frame.GetMethod()?.DeclaringType == typeof(Check)) continue;
             var (path, line) = (file[(start + 1)..], frame.GetFileLineNumber());
-            if (!File.Exists(Path.Combine(SourceTree.Root, path))) continue;
+            if (!File.Exists(Path.Combine(Repository.Root, path))) continue;
             var statement = GuardedCode.Parse(path).DescendantNodes().FirstOrDefault(node =>
                 node is ExpressionStatementSyntax or LocalDeclarationStatementSyntax or ArrowExpressionClauseSyntax
                 && node.GetLocation().GetLineSpan().StartLinePosition.Line + 1 == line);

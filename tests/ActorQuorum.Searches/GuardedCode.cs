@@ -1,4 +1,3 @@
-using ActorQuorum.Mutants.Tests.Compilation;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
@@ -26,10 +25,10 @@ internal static class GuardedCode
     /// <summary>The paths in the repository, with their areas. The first matching folder counts.</summary>
     public static SortedDictionary<string, string> Files { get; } = FindFiles();
 
-    public static string ToRelative(string path) => Path.GetRelativePath(SourceTree.Root, path).Replace('\\', '/');
+    public static string ToRelative(string path) => Path.GetRelativePath(Repository.Root, path).Replace('\\', '/');
 
     public static SyntaxNode Parse(string path) =>
-        CSharpSyntaxTree.ParseText(File.ReadAllText(Path.Combine(SourceTree.Root, path)).ReplaceLineEndings("\n"), path: path).GetRoot();
+        CSharpSyntaxTree.ParseText(File.ReadAllText(Path.Combine(Repository.Root, path)).ReplaceLineEndings("\n"), path: path).GetRoot();
 
     /// <summary>Whether this is an assertion, or the check of an argument. Correct callers never make those fail.</summary>
     public static bool IsCheck(SyntaxNode node) => node switch
@@ -53,7 +52,7 @@ internal static class GuardedCode
         SortedDictionary<string, string> files = new(StringComparer.Ordinal);
         foreach (var (area, folder) in s_folders)
         {
-            var paths = Directory.EnumerateFiles(Path.Combine(SourceTree.Root, folder), "*.cs", SearchOption.AllDirectories);
+            var paths = Directory.EnumerateFiles(Path.Combine(Repository.Root, folder), "*.cs", SearchOption.AllDirectories);
             foreach (var path in paths.Select(ToRelative).Where(path => !path.Split('/').Contains("obj"))) files.TryAdd(path, area);
         }
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
-using ActorQuorum.Mutants.Tests.Compilation;
 
 namespace ActorQuorum.Searches;
 
@@ -10,7 +9,7 @@ internal static class Reach
 {
     private const string Settings = "DataCollectionRunSettings.DataCollectors.DataCollector.Configuration";
 
-    private static readonly string s_folder = Path.Combine(SourceTree.Root, "artifacts", "reach");
+    private static readonly string s_folder = Path.Combine(Repository.Root, "artifacts", "reach");
 
     public static bool Measure()
     {
@@ -31,7 +30,7 @@ internal static class Reach
     public static bool Report(string path)
     {
         var branches = Read(path).ToList();
-        var floors = File.ReadLines(Path.Combine(SourceTree.Root, "tests", "ActorQuorum.Searches", "reach.txt"))
+        var floors = File.ReadLines(Path.Combine(Repository.Root, "tests", "ActorQuorum.Searches", "reach.txt"))
             .Where(line => line is not ['#', ..]).Select(line => line.Split(' '))
             .ToDictionary(line => line[0], line => double.Parse(line[1], CultureInfo.InvariantCulture));
         var isKept = true;
@@ -53,7 +52,7 @@ internal static class Reach
     /// <summary>Returns the folders of the measured projects that do not count. They run faster without the tool.</summary>
     private static IEnumerable<string> FindOtherFolders()
     {
-        var projects = GuardedCode.Files.Keys.Select(path => Path.Combine(SourceTree.Root, "src", path.Split('/')[1])).Distinct();
+        var projects = GuardedCode.Files.Keys.Select(path => Path.Combine(Repository.Root, "src", path.Split('/')[1])).Distinct();
         return projects.SelectMany(project => Directory.EnumerateFiles(project, "*.cs", SearchOption.AllDirectories))
             .Select(GuardedCode.ToRelative).Except(GuardedCode.Files.Keys).Select(path => path[..path.LastIndexOf('/')]).Distinct();
     }

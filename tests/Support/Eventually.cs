@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>Waits, with a deadline, for work on other threads.</summary>
 internal static class Eventually

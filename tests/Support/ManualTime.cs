@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Time.Testing;
 
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>A fake clock that also shows which timers wait, and can let time pass without firing them.</summary>
 internal sealed class ManualTime() : FakeTimeProvider(DateTimeOffset.UnixEpoch)

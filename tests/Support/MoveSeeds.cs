@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>The seeds of the tests that move or compare data. <c>build.ps1 prove</c> sets the variable, as in <c>1..100</c>.</summary>
 internal static class MoveSeeds

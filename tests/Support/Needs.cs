@@ -1,4 +1,4 @@
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>The features that a test needs, and that some system lacks.</summary>
 internal enum Needs

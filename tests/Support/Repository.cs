@@ -1,4 +1,4 @@
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 internal static class Repository
 {

@@ -1,5 +1,4 @@
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.ActorSystems;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Cluster.Hosting;

@@ -2,7 +2,6 @@ using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;
-using ActorQuorum.Tests.ActorSystems;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;

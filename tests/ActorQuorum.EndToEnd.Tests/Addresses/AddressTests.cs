@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.EndToEnd.Tests.Addresses;
 

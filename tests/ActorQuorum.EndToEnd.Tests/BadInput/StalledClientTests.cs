@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Tests;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.BadInput;

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.EndToEnd.Tests.Deployment;
 

@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.EndToEnd.Tests.Kubernetes;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.EndToEnd.Tests.Deployment;
 

@@ -1,5 +1,4 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Tests.Common;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.Docs;

@@ -1,6 +1,5 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Etcd;
-using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 using Xunit.Abstractions;
 

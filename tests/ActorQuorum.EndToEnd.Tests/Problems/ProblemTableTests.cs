@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using ActorQuorum.Replicas;
-using ActorQuorum.Tests.Common;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.Problems;

@@ -1,5 +1,4 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.EndToEnd.Tests.Releases;
 

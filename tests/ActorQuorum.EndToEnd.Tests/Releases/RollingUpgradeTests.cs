@@ -9,7 +9,6 @@ using ActorQuorum.Locks;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Common;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.Releases;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.EndToEnd.Tests.Samples;
 

@@ -1,14 +1,13 @@
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Platform.Certificates;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.EndToEnd.Tests.Settings;
 
 /// <summary>Runs <c>aq</c> with certificates that <c>aq certs</c> has not made.</summary>
 public sealed class OwnCertificateTests
 {
-    private static readonly string s_cfssl = Path.Combine(Repository.Root, "tests/Common/Cfssl").Replace('\\', '/');
+    private static readonly string s_cfssl = Path.Combine(Repository.Root, "tests/Support/Certificates/Cfssl").Replace('\\', '/');
 
     [Fact]
     [Trait("Length", "medium")]

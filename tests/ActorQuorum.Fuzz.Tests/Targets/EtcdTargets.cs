@@ -2,7 +2,6 @@ using ActorQuorum.Fuzz.Tests.Running;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.Tests.StateMachine;
 
 namespace ActorQuorum.Fuzz.Tests.Targets;
 

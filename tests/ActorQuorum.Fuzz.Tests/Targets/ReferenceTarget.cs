@@ -4,7 +4,6 @@ using ActorQuorum.Fuzz.Tests.Running;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.StateMachine;
 
 namespace ActorQuorum.Fuzz.Tests.Targets;
 

@@ -1,7 +1,6 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Searches.Lives;
-using ActorQuorum.Tests.Common;
 using ActorQuorum.Tests.Journals;
 using ActorQuorum.Tests.Searches;
 using static ActorQuorum.Searches.Readers.VirtualTime;

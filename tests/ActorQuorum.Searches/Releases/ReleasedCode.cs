@@ -1,7 +1,6 @@
 using System.Reflection;
 using System.Runtime.Loader;
 using ActorQuorum.EndToEnd.Tests.Releases;
-using ActorQuorum.Mutants.Tests.Compilation;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 
@@ -33,7 +32,7 @@ internal sealed class ReleasedCode(string folder) : AssemblyLoadContext
         var usings = libraries.SelectMany(library => library.GetTypes()).Where(type => !type.IsDefined(typeof(ObsoleteAttribute)))
             .Select(type => type.Namespace).OfType<string>()
             .Concat(["System", "System.Collections.Generic"]).Distinct().Select(name => $"using {name};");
-        var body = File.ReadLines(Path.Combine(SourceTree.Root, Source)).SkipWhile(line => line.Length > 0);
+        var body = File.ReadLines(Path.Combine(Repository.Root, Source)).SkipWhile(line => line.Length > 0);
         var runtime = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(path => Path.GetFileName(path).StartsWith("System.", StringComparison.Ordinal) && File.Exists(path));
         var references = runtime.Concat(libraries.Select(library => library.Location));

@@ -5,7 +5,6 @@ using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Http;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;

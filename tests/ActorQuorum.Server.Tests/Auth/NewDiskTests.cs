@@ -1,5 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Tests.Node;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Auth;

@@ -7,7 +7,6 @@ using ActorQuorum.Server.Tests.Http;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
-using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Auth;

@@ -1,7 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Tests.Listening;
-using ActorQuorum.Tests.Node;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Auth;

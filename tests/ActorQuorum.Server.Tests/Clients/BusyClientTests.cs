@@ -3,7 +3,6 @@ using ActorQuorum.Client.Calls;
 using ActorQuorum.Server.Tests.Auth;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Node;
 using Google.Protobuf;
 using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
 

@@ -5,7 +5,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.LiveSettings;
 using ActorQuorum.Server.Tests.Hosting;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Configuration;

@@ -1,7 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Copies;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Server.Tests.Clients;
 

@@ -1,7 +1,6 @@
 using ActorQuorum.Client;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Server.Tests.Clients;
 

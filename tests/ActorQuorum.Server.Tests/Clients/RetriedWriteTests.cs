@@ -4,7 +4,6 @@ using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.Server.Tests.Http;
 using ActorQuorum.StateMachine.Writes;
-using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Server.Tests.Clients;
 

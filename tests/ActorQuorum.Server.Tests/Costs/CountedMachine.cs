@@ -4,7 +4,6 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
-using ActorQuorum.Tests.Values;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;

@@ -2,7 +2,6 @@ using System.Text.Json;
 using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Server.Tests.Dashboard;
 

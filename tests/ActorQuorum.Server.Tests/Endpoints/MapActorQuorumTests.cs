@@ -3,7 +3,6 @@ using System.Text.Json;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
 using Grpc.Health.V1;
 using Microsoft.AspNetCore.Builder;

@@ -1,5 +1,4 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Tests.ActorSystems;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

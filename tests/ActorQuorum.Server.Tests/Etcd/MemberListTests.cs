@@ -1,5 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Tests.Node;
 using Akka.Configuration;
 using Member = ActorQuorum.Etcd.Member;
 

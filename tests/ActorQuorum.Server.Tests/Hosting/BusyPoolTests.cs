@@ -2,7 +2,6 @@ using System.Globalization;
 using ActorQuorum.GenericHost;
 using ActorQuorum.Locks;
 using ActorQuorum.Server.Tests.Clients;
-using ActorQuorum.Tests.ActorSystems;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -19,13 +18,13 @@ public sealed class BusyPoolTests
     public async Task A_busy_replica_keeps_its_locks_and_a_hung_one_gives_way()
     {
         await using var served = await ServedNode.StartAsync();
-        string[] busy = ["short-items", "long-items", "nested-items"];
-        string[] hung = ["hung", "hung-with-trickle", "sync-over-async"];
+        string[] busy = ["short-items", "long-items", "nested-items", .. OperatingSystem.IsLinux() ? ["consumers"] : Array.Empty<string>()];
+        string[] hung = ["hung", "hung-with-trickle", "sync-over-async", "hung-beside-a-consumer"];
 
         var outcomes = await Task.WhenAll(busy.Concat(hung).Select(async load =>
         {
             await using var child = new ChildProcess(
-                [typeof(Program).Assembly.Location, nameof(BusyPoolTests), load, served.Connection, "00:00:12"]);
+                [typeof(Program).Assembly.Location, nameof(BusyPoolTests), load, served.Connection, "00:00:18"]);
             await child.WaitForExitAsync();
             return $"{load}: {child.Output}{child.Errors}";
         }));
@@ -64,11 +63,12 @@ public sealed class BusyPoolTests
     /// <summary>The items sleep in place of synchronous I/O.</summary>
     private static void Fill(string load) => Queue(number =>
     {
+        while (load == "consumers" || (load == "hung-beside-a-consumer" && number == 0)) Thread.Sleep(200);
         if (load == "short-items") Thread.Sleep(100);
         else if (load == "long-items") Thread.Sleep(5000);
         else if (load == "nested-items") Queue(_ => Thread.Sleep(100), count: 2000);
         else if (load == "sync-over-async") new TaskCompletionSource().Task.Wait();
-        else if (load == "hung" || number % 20 == 0) Thread.Sleep(Timeout.Infinite);
+        else if (load is "hung" or "hung-beside-a-consumer" || number % 20 == 0) Thread.Sleep(Timeout.Infinite);
     });
 
     private static void Queue(Action<int> item, int count = 100_000)

@@ -2,7 +2,6 @@ using ActorQuorum.Client;
 using ActorQuorum.Locks;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.ActorSystems;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorQuorum.Server.Tests.Hosting;

@@ -4,7 +4,6 @@ using ActorQuorum.AspNetCore.DataProtection;
 using ActorQuorum.Commands;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.ActorSystems;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;

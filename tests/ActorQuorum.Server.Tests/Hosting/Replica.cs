@@ -1,5 +1,4 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Tests.ActorSystems;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Server.Kestrel.Core;

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using ActorQuorum.Commands;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.ActorSystems;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

@@ -8,7 +8,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Server.Tests.Http;
 using ActorQuorum.StateMachine.Auth.Stored;
-using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
 using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
 

@@ -4,7 +4,6 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

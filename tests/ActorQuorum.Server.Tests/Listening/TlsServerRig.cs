@@ -3,7 +3,6 @@ using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Configuration;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.Tests.ActorSystems;
 using ActorQuorum.Tls;
 
 namespace ActorQuorum.Server.Tests.Listening;

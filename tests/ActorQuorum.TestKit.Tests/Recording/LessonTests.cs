@@ -1,5 +1,4 @@
 using ActorQuorum.TestKit.Cluster.Recording;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.TestKit.Tests.Recording;
 

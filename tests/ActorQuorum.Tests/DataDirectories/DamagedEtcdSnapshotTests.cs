@@ -1,6 +1,6 @@
 using ActorQuorum.DataDirectories.EtcdSnapshots;
 using ActorQuorum.Platform.Files;
-using static ActorQuorum.Tests.Common.EtcdDatabase;
+using static ActorQuorum.Tests.Support.EtcdDatabase;
 
 namespace ActorQuorum.Tests.DataDirectories;
 

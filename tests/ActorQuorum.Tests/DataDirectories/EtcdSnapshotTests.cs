@@ -11,7 +11,7 @@ using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.StateMachine;
 using ActorQuorum.Tests.StateMachine.Auth;
 using Google.Protobuf;
-using static ActorQuorum.Tests.Common.EtcdDatabase;
+using static ActorQuorum.Tests.Support.EtcdDatabase;
 
 namespace ActorQuorum.Tests.DataDirectories;
 

@@ -54,7 +54,7 @@ public sealed class SnapshotFormatTests
         BinaryPrimitives.ReadInt64LittleEndian(_whole.AsSpan(at + 8)).ShouldBe(_whole.Length);
         (_whole.Length % 512).ShouldBe(32, "etcd clients detect the trailing hash by this remainder");
         _whole[^32..].ShouldBe(SHA256.HashData(_whole.AsSpan(0, _whole.Length - 32)));
-        state.ShouldBe(StateMachine.StateStream.Of(_store).Bytes);
+        state.ShouldBe(StateStream.Of(_store).Bytes);
     }
 
     [Fact]

@@ -128,7 +128,7 @@ public sealed class PeerAdmissionTests : IDisposable
     [InlineData("stranger", false)]
     public async Task Certificates_from_cfssl_work_with_an_intermediate_CA(string name, bool isAdmitted)
     {
-        var folder = Path.Combine(Repository.Root, "tests/Common/Cfssl").Replace('\\', '/');
+        var folder = Path.Combine(Repository.Root, "tests/Support/Certificates/Cfssl").Replace('\\', '/');
         await using var systems = new NodeSystems();
         var receiver = new TestMember(systems, 1, akka: CreateSettings($"{folder}/member.pem", $"{folder}/cluster.crt"));
         var caller = new TestMember(systems, 2, akka: CreateSettings($"{folder}/{name}.pem", $"{folder}/cluster.crt"));

@@ -1,5 +1,3 @@
-using ActorQuorum.Tests.RoleScripting;
-
 namespace ActorQuorum.Voting.Tests.Nodes;
 
 /// <summary>A master that continues in a higher epoch is not a new master.</summary>

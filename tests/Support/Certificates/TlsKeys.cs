@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 internal static class TlsKeys
 {

@@ -1,7 +1,7 @@
 using ActorQuorum.Configuration;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Tests.Node;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>Nodes of one cluster in this process, without disks or sockets.</summary>
 internal sealed class InMemoryCluster : IAsyncDisposable

@@ -1,4 +1,4 @@
-namespace ActorQuorum.Tests.Node;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>Finds the leader among in-process nodes. With the default timeout, a busy machine can elect another at any time.</summary>
 internal static class Leadership

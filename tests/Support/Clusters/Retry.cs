@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace ActorQuorum.Tests.Node;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>Retries requests that a healthy cluster may refuse temporarily.</summary>
 internal static class Retry

@@ -6,7 +6,7 @@ using Akka.Configuration;
 using Akka.Remote.Transport;
 using Google.Protobuf;
 
-namespace ActorQuorum.Tests.Node;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>A network within this process that can break connections and delay the start of a node.</summary>
 internal sealed class TestNetwork

@@ -1,4 +1,4 @@
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>A program's own <see cref="IQuorumNode"/>, which passes everything on to another node.</summary>
 internal class WrappedNode(IQuorumNode node) : IQuorumNode

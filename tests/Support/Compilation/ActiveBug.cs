@@ -1,4 +1,4 @@
-namespace ActorQuorum.Mutants.Tests.Compilation;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>The switch that the code of <see cref="SwitchedSource"/> reads. A simulation never leaves its thread.</summary>
 public static class ActiveBug

@@ -1,7 +1,7 @@
 using System.Reflection;
 using System.Runtime.Loader;
 
-namespace ActorQuorum.Mutants.Tests.Compilation;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>
 /// Loads a separate copy of this repository's assemblies, some of which contain bugs. The context is never unloaded, because

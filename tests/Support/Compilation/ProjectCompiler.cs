@@ -4,7 +4,7 @@ using System.Xml.Linq;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 
-namespace ActorQuorum.Mutants.Tests.Compilation;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>Compiles a project of this repository in memory. Its builds share the parsed and generated code.</summary>
 internal sealed class ProjectCompiler
@@ -108,7 +108,7 @@ internal sealed class ProjectCompiler
 
     private static IEnumerable<ResourceDescription> GetResources(string project)
     {
-        var folder = Path.Combine(SourceTree.Root, project);
+        var folder = Path.Combine(Repository.Root, project);
         var file = XDocument.Load(Path.Combine(folder, $"{Path.GetFileName(project)}.csproj"));
         return file.Descendants("EmbeddedResource").Select(resource => new ResourceDescription(
             resource.Attribute("LogicalName")!.Value,

@@ -4,7 +4,7 @@ using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 using Microsoft.CodeAnalysis.Text;
 
-namespace ActorQuorum.Mutants.Tests.Compilation;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>
 /// Merges the mutated versions of a file into one. Each member that a bug changes gets both bodies, and <see cref="ActiveBug"/> selects

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>A Markdown page, identified by its path relative to the repository root.</summary>
 internal sealed partial record Page(string Name)

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using ActorQuorum.DataDirectories.EtcdSnapshots;
 
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>Writes a bbolt database with very small pages, so that a few entries need branches and overflow pages.</summary>
 internal sealed class BoltWriter

@@ -5,7 +5,7 @@ using ActorQuorum.Etcd.Auth;
 using ActorQuorum.Platform.Files;
 using Google.Protobuf;
 
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>Builds snapshots in etcd's format, including ones that the installed etcd cannot write.</summary>
 internal sealed class EtcdDatabase

@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace ActorQuorum.Tests.Configuration;
+namespace ActorQuorum.Tests.Support;
 
 internal sealed class ConfigurationFiles : IDisposable
 {

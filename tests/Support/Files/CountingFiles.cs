@@ -1,6 +1,6 @@
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Tests.Values;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>Counts the reads, writes and flushes of value files, or of files with another suffix.</summary>
 internal sealed class CountingFiles(IFileSystem inner, string suffix = ".val") : IFileSystem

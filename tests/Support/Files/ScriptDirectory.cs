@@ -1,6 +1,6 @@
 using ActorQuorum.RoleScripting;
 
-namespace ActorQuorum.Tests.RoleScripting;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>A temporary directory for scripts, with a space in its name.</summary>
 internal sealed class ScriptDirectory : IDisposable

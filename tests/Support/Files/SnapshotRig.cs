@@ -8,7 +8,7 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 
-namespace ActorQuorum.Tests.Durability;
+namespace ActorQuorum.Tests.Support;
 
 internal static class SnapshotRig
 {

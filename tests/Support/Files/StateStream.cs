@@ -3,7 +3,7 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 
-namespace ActorQuorum.Tests.StateMachine;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>The bytes of a state in memory, without the blocks and checksums of a snapshot file.</summary>
 internal sealed class StateStream(byte[] bytes) : ISnapshotSink, ISnapshotSource

@@ -5,7 +5,7 @@ using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>Writes events without Akka.Persistence.</summary>
 internal static class TestEvents

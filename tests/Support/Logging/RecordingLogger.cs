@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Tests.ActorSystems;
+namespace ActorQuorum.Tests.Support;
 
 internal class RecordingLogger : ILogger
 {

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Tests.ActorSystems;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>Records the lines of all categories together.</summary>
 internal sealed class RecordingLoggers : RecordingLogger, ILoggerFactory

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>Finds unused ports. They come from <see cref="Loopback"/>, so no port is returned twice.</summary>
 internal static class FreePort

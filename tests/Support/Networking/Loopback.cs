@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace ActorQuorum.Tests.Common;
+namespace ActorQuorum.Tests.Support;
 
 internal static class Loopback
 {

@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 
-namespace ActorQuorum.Server.Tests;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>
 /// An HTTP/2 client that reads responses slowly or not at all. It writes raw frames, because it needs a flow-control window of zero,

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace ActorQuorum.Processes;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>How a <see cref="ChildProcess"/> starts.</summary>
 public sealed record ChildOptions

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 
-namespace ActorQuorum.Processes;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>
 /// A running program, usually <c>aq</c>, with its input and output. Disposing it kills only that process, as <c>kill -9</c> would.

@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Formats.Tar;
-using ActorQuorum.Tests.Common;
 
-namespace ActorQuorum.EndToEnd.Tests.Releases;
+namespace ActorQuorum.Tests.Support;
 
 /// <summary>A released commit, taken from the repository's history.</summary>
 /// <param name="Commit">The abbreviated id of the commit.</param>

@@ -1,7 +1,6 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Tests.Common;
 using Grpc.Core;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;

@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using ActorQuorum.Client;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 

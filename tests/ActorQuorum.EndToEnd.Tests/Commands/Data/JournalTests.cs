@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using ActorQuorum.Client;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 

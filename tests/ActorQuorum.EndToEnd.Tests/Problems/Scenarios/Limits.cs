@@ -1,5 +1,4 @@
 using ActorQuorum.EndToEnd.Tests.Problems.Rig;
-using ActorQuorum.Server.Tests;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.EndToEnd.Tests.Problems.Scenarios;

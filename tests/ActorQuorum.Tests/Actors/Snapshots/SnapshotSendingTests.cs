@@ -29,7 +29,7 @@ public sealed class SnapshotSendingTests
     [Fact]
     public void A_request_that_waited_until_a_later_term_is_dropped()
     {
-        _rig.Tell(new SendSnapshot(Second, Durability.SnapshotRig.Metadata(9).Term - 1, 9));
+        _rig.Tell(new SendSnapshot(Second, SnapshotRig.Metadata(9).Term - 1, 9));
         _rig.Take(9);
         _rig.Advance(TimeSpan.FromSeconds(1));
         _rig.TakeSent().ShouldBeEmpty();
