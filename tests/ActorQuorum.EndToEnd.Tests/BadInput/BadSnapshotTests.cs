@@ -89,7 +89,7 @@ public sealed partial class BadSnapshotTests : IDisposable
         await cluster.StartAsync();
         var node = cluster.Nodes[0];
         for (var i = 0; i < 30; i++) await node.PutAsync($"key{i}", "value");
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "the node has taken a snapshot",
             () => Snapshots(node).Length > 0 && node.Process!.Output.Contains("took a snapshot", StringComparison.Ordinal),
             cluster.Describe);

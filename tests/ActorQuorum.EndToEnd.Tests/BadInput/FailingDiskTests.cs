@@ -25,7 +25,7 @@ public sealed class FailingDiskTests
         await RestartAsync(cluster, "actorquorum.storage.reserve = 0B");
 
         // The NOSPACE alarm is stored in the log, so it survives the restart. It is cleared once the node detects free space.
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "the alarm is cleared",
             async () => !(await CliProcess.RunAsync("put", "more", "1", "--endpoints", cluster.Endpoints)).HasPrinted("space exceeded"));
         (await node.GetAsync("more")).ShouldBe("1");

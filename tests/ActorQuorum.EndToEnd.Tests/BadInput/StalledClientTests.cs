@@ -38,7 +38,7 @@ public sealed class StalledClientTests
             clients.ForEach(client => client.Dispose());
         }
 
-        await Eventually.GetAsync("the node answers", node.StatusAsync, cluster.Describe, alsoWhile: "too many requests");
+        await Poll.GetAsync("the node answers", node.StatusAsync, cluster.Describe, alsoWhile: "too many requests");
         node.Process.HasPrinted("OutOfMemory").ShouldBeFalse(cluster.Describe());
     }
 

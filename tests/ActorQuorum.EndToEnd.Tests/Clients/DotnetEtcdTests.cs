@@ -77,13 +77,13 @@ public sealed class DotnetEtcdTests : IClassFixture<ThreeNodes>, IDisposable
         using var stop = new CancellationTokenSource();
         var keepAlive = _client.LeaseKeepAlive(lease, stop.Token);
         var later = await GrantAsync(Seconds);
-        await Eventually.HoldsAsync("a lease without keep-alives has expired", async () => await TimeToLiveAsync(later) < 0);
+        await Poll.UntilAsync("a lease without keep-alives has expired", async () => await TimeToLiveAsync(later) < 0);
         (await TimeToLiveAsync(lease)).ShouldBeGreaterThan(0);
 
         await stop.CancelAsync();
         await Should.ThrowAsync<Exception>(keepAlive);
 
-        await Eventually.HoldsAsync("the key is deleted", async () => (await _client.GetAsync("net/alive")).Count == 0);
+        await Poll.UntilAsync("the key is deleted", async () => (await _client.GetAsync("net/alive")).Count == 0);
     }
 
     [Fact]
@@ -93,7 +93,7 @@ public sealed class DotnetEtcdTests : IClassFixture<ThreeNodes>, IDisposable
         var firstLock = await _client.LockAsync("net/lock", first);
         firstLock.Key.ToStringUtf8().ShouldBe($"net/lock/{first:x}");
         var waiting = _client.LockAsync("net/lock", second);
-        await Eventually.HoldsAsync("the second client is waiting", async () => (await _client.GetRangeAsync("net/lock/")).Count == 2);
+        await Poll.UntilAsync("the second client is waiting", async () => (await _client.GetRangeAsync("net/lock/")).Count == 2);
         waiting.IsCompleted.ShouldBeFalse();
 
         await _client.UnlockAsync(new UnlockRequest { Key = firstLock.Key });

@@ -87,7 +87,7 @@ public sealed class DrainedMemberTests : IAsyncLifetime
 
         Drained.Disk.RemoveOtherFiles();
 
-        await Eventually.HoldsAsync("n1 returns", () => Drained.Node.Actors.View.Withdrawal is null, () => Drained.Log);
+        await Poll.UntilAsync("n1 returns", () => Drained.Node.Actors.View.Withdrawal is null, () => Drained.Log);
         await using (var python = StartPython(Drained.Member.ClientAddress, "pick_first")) await RunAsync(python, "put returned");
     }
 
@@ -123,7 +123,7 @@ public sealed class DrainedMemberTests : IAsyncLifetime
 
         _machines.AddRange(Cluster.Nodes.Select(node => new Machine(node)));
         foreach (var machine in _machines) await machine.StartAsync();
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "all members vote",
             () => _machines.All(machine => machine.Node.Status is { CanVote: true, FeatureLevel: FeatureLevel.Current }));
     }
@@ -132,7 +132,7 @@ public sealed class DrainedMemberTests : IAsyncLifetime
     {
         if (isRemoved) await CliProcess.SucceedAsync(["member", "remove", "n1", "--endpoints", Urls[1], .. TlsFlags]);
         else Drained.Disk.Fill(freeBytes: 32 << 20);
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "n1 is drained, and another member leads",
             () => Drained.Node.Actors.View.Withdrawal is not null && _machines.Skip(1).Any(machine => machine.Node.IsLeader),
             () => Drained.Log);

@@ -50,7 +50,7 @@ public sealed class DifferingMemberTests : IAsyncLifetime, IDisposable
         foreach (var file in files) await CliProcess.SucceedAsync("snapshot", "restore", backup, "-c", file, "--all-members");
         nodes = await StartAsync(files);
 
-        await Eventually.HoldsAsync("the alarm ends", () => nodes.All(node => node.Replica.View.State.View.Alarms.IsEmpty), () => "");
+        await Poll.UntilAsync("the alarm ends", () => nodes.All(node => node.Replica.View.State.View.Alarms.IsEmpty), () => "");
         await nodes[0].Store.PutAsync("c", "value");
         foreach (var node in nodes)
             foreach (var key in new[] { "a", "b", "c" })
@@ -61,7 +61,7 @@ public sealed class DifferingMemberTests : IAsyncLifetime, IDisposable
     {
         DamagedValue.FlipBit(nodes[0].Replica.Store, "a");
         DamagedValue.FlipBit(nodes[1].Replica.Store, "b");
-        return Eventually.HoldsAsync(
+        return Poll.UntilAsync(
             "the alarm is raised", () => nodes[2].Replica.View.State.View.Alarms.Raised.Any(alarm => alarm.MemberId == 0), () => "");
     }
 
@@ -72,7 +72,7 @@ public sealed class DifferingMemberTests : IAsyncLifetime, IDisposable
 
         // The members can withdraw before this put is answered.
         await Record.ExceptionAsync(() => nodes[2].Store.PutAsync("next", "entry"));
-        await Eventually.HoldsAsync("all members withdraw", () => nodes.All(node => node.Replica.IsDivergent), () => "");
+        await Poll.UntilAsync("all members withdraw", () => nodes.All(node => node.Replica.IsDivergent), () => "");
     }
 
     private string[] Configure(string directory, string checkInterval) =>

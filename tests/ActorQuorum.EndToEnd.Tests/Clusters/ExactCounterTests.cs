@@ -19,7 +19,7 @@ public sealed class ExactCounterTests
         });
 
         // A key is refused until the cluster has write sessions.
-        await Eventually.GetAsync("the feature level has risen", TryKeyedWriteAsync, cluster.Describe);
+        await Poll.GetAsync("the feature level has risen", TryKeyedWriteAsync, cluster.Describe);
         using var stop = new CancellationTokenSource();
         var (counted, puts) = (0, 0);
         var writing = Task.WhenAll(Enumerable.Range(0, 16).Select(writer => RepeatAsync(writer < 2 ? IncrementAsync : PutAsync)));
@@ -55,7 +55,7 @@ public sealed class ExactCounterTests
         Task WaitForProgressAsync()
         {
             var goal = Volatile.Read(ref counted) + 20;
-            return Eventually.HoldsAsync("the counter rises", () => counted >= goal || writing.IsCompleted, cluster.Describe);
+            return Poll.UntilAsync("the counter rises", () => counted >= goal || writing.IsCompleted, cluster.Describe);
         }
 
         async Task<object?> TryKeyedWriteAsync()

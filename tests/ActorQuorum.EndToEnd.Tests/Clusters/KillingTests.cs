@@ -54,7 +54,7 @@ public sealed class KillingTests
     private static Task WaitForProgressAsync(Writers writers, RealCluster cluster)
     {
         var before = writers.Acknowledged.Count;
-        return Eventually.HoldsAsync(
+        return Poll.UntilAsync(
             "writes continue", () => writers.Acknowledged.Count >= before + WritesBetweenKills, () => $"{writers}\n{cluster.Describe()}");
     }
 
@@ -66,6 +66,6 @@ public sealed class KillingTests
         writers.Refused.Where(write => expected.ContainsKey(write.Key)).ShouldBeEmpty("a refused write took effect");
 
         foreach (var node in cluster.Nodes)
-            await Eventually.HoldsAsync($"{node.Name} catches up", () => HasKeysAsync(node, expected), cluster.Describe);
+            await Poll.UntilAsync($"{node.Name} catches up", () => HasKeysAsync(node, expected), cluster.Describe);
     }
 }

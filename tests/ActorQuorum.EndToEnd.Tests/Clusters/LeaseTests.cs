@@ -19,13 +19,13 @@ public sealed class LeaseTests
         (await AqAsync(cluster, "lease", "show", id, "--keys")).ShouldContain("attached keys([held])");
 
         await (await cluster.LeaderAsync()).KillAsync();
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "the lease is renewed for longer than its TTL", () => Task.FromResult(keeper.Output.Split(Renewed).Length > 4));
         var survivor = cluster.Running.First();
         (await survivor.GetAsync("held")).ShouldBe("yes");
 
         keeper.Kill();
-        await Eventually.HoldsAsync("the key is gone", async () => await survivor.GetAsync("held") is null);
+        await Poll.UntilAsync("the key is gone", async () => await survivor.GetAsync("held") is null);
         (await AqAsync(cluster, "lease", "show", id)).ShouldContain("already expired");
     }
 

@@ -31,14 +31,14 @@ public sealed class SmallHeapTests
 
         await node.KillAsync();
         await cluster.StartAsync();
-        await Eventually.HoldsAsync("the log is replayed", async () => await CountAsync(node) >= written);
+        await Poll.UntilAsync("the log is replayed", async () => await CountAsync(node) >= written);
         await CliProcess.RunAsync("del", "", "--prefix", "--endpoints", cluster.Endpoints);
-        await Eventually.GetAsync("there is space again", async () => await node.PutAsync("key", "value"), alsoWhile: "space exceeded");
+        await Poll.GetAsync("there is space again", async () => await node.PutAsync("key", "value"), alsoWhile: "space exceeded");
         (await WriteAsync(node, value, keysPerTxn, heapBytes, number => number)).ShouldBeGreaterThan(written / 2);
 
         await node.KillAsync();
         await cluster.StartAsync();
-        await Eventually.HoldsAsync("the log is replayed", async () => await node.GetAsync("key") == "value");
+        await Poll.UntilAsync("the log is replayed", async () => await node.GetAsync("key") == "value");
     }
 
     /// <summary>Puts keys until the store is full. Returns the number of keys.</summary>

@@ -13,7 +13,7 @@ public sealed class ThreeProcessesTests(ThreeNodes three)
     {
         var leader = await _cluster.LeaderAsync();
 
-        await Eventually.HoldsAsync("all nodes report the same leader in the same term", async () =>
+        await Poll.UntilAsync("all nodes report the same leader in the same term", async () =>
         {
             var views = await Task.WhenAll(_cluster.Nodes.Select(node => node.StatusAsync()));
             return views.All(view => view is not null) && views.Select(view => (view!.Leader, view.RaftTerm)).Distinct().Count() == 1;

@@ -42,7 +42,7 @@ public sealed class AdviceTests
         refused = await CliProcess.RunAsync(newcomer.Start("--join", founder.ClientAddress));
         await Follow(refused.Errors.Split("or run: ")[1]).ShouldSucceedAsync();
         newcomer.Start("--join", founder.ClientAddress);
-        await Eventually.HoldsAsync("n2 has the data", async () => await newcomer.GetAsync("k") == "v", cluster.Describe);
+        await Poll.UntilAsync("n2 has the data", async () => await newcomer.GetAsync("k") == "v", cluster.Describe);
     }
 
     private static CliProcess Follow(string command) =>

@@ -28,7 +28,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three)
         // Start only one of three nodes. It responds, but has no leader and would hold a request past the client's timeout.
         await using var alone = new RealCluster(3, "actorquorum.limits.request-timeout = 1m");
         alone.Nodes[0].Start();
-        await Eventually.GetAsync("the only running member answers", alone.Nodes[0].StatusAsync, alone.Describe);
+        await Poll.GetAsync("the only running member answers", alone.Nodes[0].StatusAsync, alone.Describe);
         var endpoints = $"{alone.Nodes[0].ClientAddress},{_cluster.Endpoints}";
 
         (await CliAsync(endpoints, "put", "leaderless", "1", "--timeout", "20s")).ShouldBe((0, "OK", ""));

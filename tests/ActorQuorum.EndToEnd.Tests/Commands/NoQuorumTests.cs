@@ -11,12 +11,12 @@ public sealed class NoQuorumTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await Cluster.StartAsync();
-        await Eventually.GetAsync("k is written", async () => await Cluster.Nodes[0].PutAsync("k", "v"), Cluster.Describe);
-        await Eventually.HoldsAsync(
+        await Poll.GetAsync("k is written", async () => await Cluster.Nodes[0].PutAsync("k", "v"), Cluster.Describe);
+        await Poll.UntilAsync(
             "n1 has applied k", async () => await Cluster.Nodes[0].GetAsync("k", serializable: true) == "v", Cluster.Describe);
         await Cluster.Nodes[1].KillAsync();
         await Cluster.Nodes[2].KillAsync();
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "n1 has no leader", async () => await Cluster.Nodes[0].StatusAsync() is { Leader: 0 }, Cluster.Describe);
     }
 

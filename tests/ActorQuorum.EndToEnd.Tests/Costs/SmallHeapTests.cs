@@ -165,7 +165,7 @@ public sealed class SmallHeapTests(ITestOutputHelper output) : IAsyncLifetime
     private async Task<KeyValue[]> ListAsync(RealNode node)
     {
         var all = new RangeRequest { Key = LargeKey(0), RangeEnd = ByteString.CopyFrom(0), KeysOnly = true, Limit = 1000 };
-        var page = await Eventually.GetAsync(
+        var page = await Poll.GetAsync(
             "a read succeeds", async () => await node.RangeAsync(all), Cluster.Describe, alsoWhile: "too many requests|no memory for");
         return [.. page.Kvs];
     }

@@ -42,7 +42,7 @@ internal sealed class Container(ContainerSpec spec, string address, string root,
     public Task<string> WaitForAsync(string what, Func<CliProcess> probe)
     {
         CliProcess? last = null;
-        return Eventually.GetAsync(
+        return Poll.GetAsync(
             $"{Name}: {what}",
             async () =>
             {

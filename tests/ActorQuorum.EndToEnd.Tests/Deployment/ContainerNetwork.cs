@@ -75,7 +75,7 @@ internal sealed class ContainerNetwork : IAsyncDisposable
     private static async Task<CliProcess> HoldAsync(params string[] arguments)
     {
         var holder = CliProcess.StartProgram("unshare", arguments);
-        await Eventually.HoldsAsync("the namespaces exist", () => holder.HasExited || holder.Output == "ready", holder.ToString);
+        await Poll.UntilAsync("the namespaces exist", () => holder.HasExited || holder.Output == "ready", holder.ToString);
         if (!holder.HasExited) return holder;
         await holder.WaitForExitAsync();
         throw new InvalidOperationException($"The namespaces could not be set up. {holder}");

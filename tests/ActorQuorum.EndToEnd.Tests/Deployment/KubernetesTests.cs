@@ -52,7 +52,7 @@ public sealed partial class KubernetesTests
         await pods.SetReadyAsync(0, false);
         await update.WaitForOutputAsync("1 of 3 are ready");
         await pods.SetReadyAsync(2, true);
-        await Harness.Eventually.HoldsAsync(
+        await Harness.Poll.UntilAsync(
             "the script waits again", () => update.Output.Split("1 of 3")[^1].Contains("2 of 3"), update.ToString);
         (await pods.DescribeAsync()).ShouldBe("new down, old ready, new ready");
         await pods.SetReadyAsync(0, true);

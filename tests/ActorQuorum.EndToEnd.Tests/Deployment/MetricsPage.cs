@@ -20,7 +20,7 @@ internal sealed record MetricsPage(string Text)
     public static Task<MetricsPage> WaitAsync(RealNode node, string what, Func<MetricsPage, bool> condition)
     {
         MetricsPage? last = null;
-        return Eventually.GetAsync(what, async () => condition(last = await ReadAsync(node)) ? last : null, () => last!.Text);
+        return Poll.GetAsync(what, async () => condition(last = await ReadAsync(node)) ? last : null, () => last!.Text);
     }
 
     /// <summary>Adds up the series of a metric that have all the given labels, such as <c>To="1f"</c>.</summary>

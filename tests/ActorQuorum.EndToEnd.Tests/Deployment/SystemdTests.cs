@@ -73,7 +73,7 @@ public sealed class SystemdTests
             actorquorum.cluster.members.n2 { peer = "127.0.0.1:7102", client = "127.0.0.1:2392" }
             """);
         var node = machine.Start();
-        await Eventually.HoldsAsync("the node notifies systemd", () => systemd.Available > 0 || node.HasExited, node.ToString);
+        await Poll.UntilAsync("the node notifies systemd", () => systemd.Available > 0 || node.HasExited, node.ToString);
         node.HasExited.ShouldBeFalse(node.ToString());
         var message = new byte[4096];
         Encoding.UTF8.GetString(message, 0, await systemd.ReceiveAsync(message)).ShouldContain("READY=1");

@@ -92,7 +92,7 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
         await CompareAsync("/v3/lock/lock", """{"name":"am9i","lease":"77"}""");
         await CompareAsync("/v3/lock/lock", """{"name":"am9i","lease":"77"}""");
         await CompareAsync("/v3/lock/lock", """{"name":"am9i","lease":"78"}""", timeout: "4S");
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "no client is waiting for the lock",
             async () => await CountCandidatesAsync(_etcd.ClientAddress) == "1" && await CountCandidatesAsync(OurAddress) == "1");
         await CompareAsync("/v3/lock/lock", """{"name":"am9i","lease":"79"}""");
@@ -168,7 +168,7 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
         // etcd 3.5 adds a reason, and etcd 3.4 does not.
         ours.Replace(",\"reason\":\"\"", "", StringComparison.Ordinal).ShouldBe(etcd);
 
-        static Task<string> WaitForHealthyAsync(string address) => Eventually.GetAsync(
+        static Task<string> WaitForHealthyAsync(string address) => Poll.GetAsync(
             $"{address} is healthy",
             async () => await SendAsync(address, "/health", null, HttpMethod.Get) is { Status: HttpStatusCode.OK } answer
                 ? answer.Body

@@ -54,7 +54,7 @@ internal sealed class CliProcess : ChildProcess
         return this;
     }
 
-    public Task WaitForOutputAsync(string text) => Eventually.HoldsAsync($"prints \"{text}\"", () => HasPrinted(text), ToString);
+    public Task WaitForOutputAsync(string text) => Poll.UntilAsync($"prints \"{text}\"", () => HasPrinted(text), ToString);
 
     private static string[] UseNative(string[] command)
     {

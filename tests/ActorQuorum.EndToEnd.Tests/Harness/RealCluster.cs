@@ -54,7 +54,7 @@ internal sealed class RealCluster : IAsyncDisposable
     }
 
     /// <summary>Waits until all running nodes serve clients. Returns the leader that a majority of all members follows.</summary>
-    public Task<RealNode> LeaderAsync() => Eventually.GetAsync("a majority follows one leader", FindLeaderAsync, Describe);
+    public Task<RealNode> LeaderAsync() => Poll.GetAsync("a majority follows one leader", FindLeaderAsync, Describe);
 
     public async Task<RealNode> FollowerAsync()
     {

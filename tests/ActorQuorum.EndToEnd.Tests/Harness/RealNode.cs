@@ -64,7 +64,7 @@ internal sealed class RealNode : IAsyncDisposable
     public async Task WaitForStartupAsync()
     {
         if (Process is not { } process || process == _started) return;
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             $"{Name} serves clients", () => process.HasExited || process.HasPrinted("serving clients"), process.ToString);
         _started = process;
     }
@@ -108,7 +108,7 @@ internal sealed class RealNode : IAsyncDisposable
     public async Task<string?> ReadAsync(string key)
     {
         string? value = null;
-        await Eventually.HoldsAsync($"{Name} answers a read", async () =>
+        await Poll.UntilAsync($"{Name} answers a read", async () =>
         {
             value = await GetAsync(key);
             return true;
@@ -126,14 +126,14 @@ internal sealed class RealNode : IAsyncDisposable
 
     /// <summary>Waits until the node's own store has the value.</summary>
     public Task WaitForValueAsync(string key, string value) =>
-        Eventually.HoldsAsync($"{Name} has {key}", async () => await GetAsync(key, serializable: true) == value, Process!.ToString);
+        Poll.UntilAsync($"{Name} has {key}", async () => await GetAsync(key, serializable: true) == value, Process!.ToString);
 
     public Task<MemberListResponse> ListMembersAsync() => CallAsync((node, options) => node.Cluster.MemberListAsync(new(), options));
 
     /// <summary>Waits until the cluster has this many voters, and no longer needs a majority of the previous voters.</summary>
     public async Task WaitForVotersAsync(int count)
     {
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             $"{Name} lists {count} voters",
             async () => (await ListMembersAsync()).Members.Count(member => !member.IsLearner) == count, Process!.ToString);
 
@@ -143,7 +143,7 @@ internal sealed class RealNode : IAsyncDisposable
     }
 
     /// <summary>A member with a new data directory serves reads before it can vote.</summary>
-    public Task WaitForVoteAsync() => Eventually.HoldsAsync(
+    public Task WaitForVoteAsync() => Poll.UntilAsync(
         $"{Name} can vote", async () => (await CallAsync((node, options) => node.Debug.DumpAsync(new(), options))).Proven,
         Process!.ToString);
 
@@ -158,7 +158,7 @@ internal sealed class RealNode : IAsyncDisposable
         {
             return await CallAsync((node, options) => node.Maintenance.StatusAsync(new(), options));
         }
-        catch (CallFailedException e) when (e.Failure == CallFailure.AnswerLost || Eventually.IsNotReady(e))
+        catch (CallFailedException e) when (e.Failure == CallFailure.AnswerLost || Poll.IsNotReady(e))
         {
             return null;
         }

@@ -29,7 +29,7 @@ internal sealed class Scripts : IDisposable
     public string[] ReadLog() => File.Exists(LogPath) ? File.ReadAllLines(LogPath) : [];
 
     public Task WaitForLineAsync(string line) =>
-        Eventually.HoldsAsync($"a script records \"{line}\"", () => ReadLog().Contains(line), () => string.Join('\n', ReadLog()));
+        Poll.UntilAsync($"a script records \"{line}\"", () => ReadLog().Contains(line), () => string.Join('\n', ReadLog()));
 
     public void Dispose() => _scratch.Dispose();
 }

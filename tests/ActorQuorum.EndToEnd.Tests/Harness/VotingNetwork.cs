@@ -72,7 +72,7 @@ internal sealed class VotingNetwork : IAsyncDisposable
 internal sealed record VotingMember(string Name, CliProcess Process)
 {
     /// <summary>Waits until the node reports the given master.</summary>
-    public Task WaitForMasterAsync(string master) => Eventually.HoldsAsync(
+    public Task WaitForMasterAsync(string master) => Poll.UntilAsync(
         $"{Name} sets {master} as new master", () => Master == master, Process.ToString);
 
     /// <summary>The last reported master. Null if there is none.</summary>

@@ -59,7 +59,7 @@ internal sealed class KubeApiServer : IAsyncDisposable
                 $"--service-account-issuer=https://127.0.0.1:{_port}", "--service-cluster-ip-range=10.96.0.0/24",
                 .. options,
             ]);
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "kube-apiserver listens", () => _process.HasExited || _process.HasPrinted("Serving securely"), ToString);
         await WaitForAsync("get", "--raw", "/readyz");
         await WaitForAsync("get", "namespace", "default");
@@ -93,10 +93,10 @@ internal sealed class KubeApiServer : IAsyncDisposable
         _folder.Dispose();
     }
 
-    private Task WaitForAsync(params string[] arguments) => Eventually.HoldsAsync(
+    private Task WaitForAsync(params string[] arguments) => Poll.UntilAsync(
         $"kubectl {string.Join(' ', arguments)} succeeds",
         async () => _process!.HasExited
             ? throw new InvalidOperationException($"kube-apiserver has stopped. {this}")
-            : Eventually.IsReady(await CliProcess.RunAsync(StartKubectl(arguments)), "readyz check failed|NotFound"),
+            : Poll.IsReady(await CliProcess.RunAsync(StartKubectl(arguments)), "readyz check failed|NotFound"),
         ToString);
 }

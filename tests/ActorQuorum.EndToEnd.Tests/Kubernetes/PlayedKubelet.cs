@@ -26,6 +26,6 @@ internal sealed class PlayedKubelet(KubeApiServer server, string space)
     public Task WaitForAsync(string expected)
     {
         var seen = "";
-        return Eventually.HoldsAsync($"the pods are: {expected}", async () => (seen = await DescribeAsync()) == expected, () => seen);
+        return Poll.UntilAsync($"the pods are: {expected}", async () => (seen = await DescribeAsync()) == expected, () => seen);
     }
 }

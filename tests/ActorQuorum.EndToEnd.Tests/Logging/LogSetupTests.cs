@@ -75,7 +75,7 @@ public sealed class LogSetupTests : IDisposable
             var line = new string('x', 1000);
             for (var i = 0; i < 500; i++) logger.LogInformation("{Line}", line);
             logger.LogInformation("the last line");
-            Eventually.HoldsAsync(
+            Poll.UntilAsync(
                     "the last line is written",
                     () => LogFiles().Any(file => Read(file).Contains("the last line", StringComparison.Ordinal)))
                 .GetAwaiter().GetResult();

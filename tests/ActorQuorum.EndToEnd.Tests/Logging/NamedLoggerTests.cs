@@ -80,7 +80,7 @@ public sealed class NamedLoggerTests : IDisposable
             BroadcastPort = FreePorts.Broadcast(),
             Akka = LoggerLine,
         });
-        await Eventually.HoldsAsync("A is the master", () => node.Status.Role == VotingRole.Master);
+        await Poll.UntilAsync("A is the master", () => node.Status.Role == VotingRole.Master);
 
         await node.LeaveAsync();
 

@@ -45,7 +45,7 @@ public sealed class MembershipTests
         await WaitForMembersAsync(other, 2);
         await other.PutAsync("after", "1");
         await removed.Process!.WaitForOutputAsync("was removed from the cluster.");
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "the node knows that it was removed",
             async () => await CliProcess.RunAsync("put", "alone", "1", "--endpoints", removed.ClientAddress, "--timeout", "1s")
                 is { ExitCode: 3 } refused && refused.HasPrinted("this node is not part of a cluster"),
@@ -118,7 +118,7 @@ public sealed class MembershipTests
 
         newcomer.Start("--join", founder.ClientAddress);
         var started = $"{id}, started, n2, http://{newcomer.PeerAddress}, http://{newcomer.ClientAddress}";
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "n2 has published its name",
             async () => (await ListAsync()).Contains($"{started}, true", StringComparison.Ordinal), cluster.Describe);
         await ChangeAsync("promote", id);
@@ -174,7 +174,7 @@ public sealed class MembershipTests
     }
 
     /// <summary>Polls, because a node may apply a change slightly later than the leader.</summary>
-    private static Task WaitForMembersAsync(RealNode node, int count) => Eventually.HoldsAsync(
+    private static Task WaitForMembersAsync(RealNode node, int count) => Poll.UntilAsync(
         $"{node.Name} lists {count} members", async () => (await node.ListMembersAsync()).Members.Count == count, node.Process!.ToString);
 
     private static async Task<string[]> ListVotersAsync(RealNode node)

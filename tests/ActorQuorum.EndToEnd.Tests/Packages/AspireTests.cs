@@ -38,7 +38,7 @@ public sealed class AspireTests
             await client.Store.PutAsync("kept", "yes");
             using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
             var probe = new Uri($"{quorum.Resource.ClientEndpoint.Url}/readyz");
-            await Eventually.HoldsAsync("the health check passes", async () => (await http.GetAsync(probe)).IsSuccessStatusCode);
+            await Poll.UntilAsync("the health check passes", async () => (await http.GetAsync(probe)).IsSuccessStatusCode);
             quorum.Resource.Annotations.OfType<HealthCheckAnnotation>().ShouldHaveSingleItem().Key.ShouldContain("/readyz");
             quorum.Resource.Command.ShouldBe("aq");
             builder.Resources.OfType<ContainerResource>().ShouldBeEmpty();

@@ -35,7 +35,7 @@ internal sealed class DatabaseCluster : IAsyncDisposable
 
     /// <summary>Waits until a leader accepts writes.</summary>
     /// <param name="except">A node that was killed. Patroni lists it as the leader until its lease expires.</param>
-    public Task<DatabaseNode> LeaderAsync(DatabaseNode? except = null) => Eventually.GetAsync(
+    public Task<DatabaseNode> LeaderAsync(DatabaseNode? except = null) => Poll.GetAsync(
         "PostgreSQL has a leader",
         async () => await MembersAsync() is { } members
             && members.SingleOrDefault(member => member.IsLeader && member.Name != except?.Name) is { } leader
@@ -45,7 +45,7 @@ internal sealed class DatabaseCluster : IAsyncDisposable
         Timeout);
 
     /// <summary>Waits until one server is the leader and the others replicate from it, one of them synchronously.</summary>
-    public Task WaitForReplicationAsync() => Eventually.HoldsAsync("all PostgreSQL servers replicate", async () =>
+    public Task WaitForReplicationAsync() => Poll.UntilAsync("all PostgreSQL servers replicate", async () =>
         await MembersAsync() is { } members
             && members.Length == Nodes.Count
             && members.All(member => member.State == "running" && member.Timeline == members[0].Timeline)

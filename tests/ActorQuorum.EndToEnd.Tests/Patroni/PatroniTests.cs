@@ -57,7 +57,7 @@ public sealed class PatroniTests(ITestOutputHelper output)
     private static Task WaitForProgressAsync(NumberedRows rows, DatabaseCluster databases)
     {
         var before = rows.Acknowledged;
-        return Eventually.HoldsAsync("rows are inserted", () => rows.Acknowledged >= before + Rows, () => $"{rows}\n{databases}");
+        return Poll.UntilAsync("rows are inserted", () => rows.Acknowledged >= before + Rows, () => $"{rows}\n{databases}");
     }
 
     private void Log(string what, NumberedRows? rows = null) =>

@@ -127,7 +127,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         await n1.ChangeMembersAsync("add", n4.MemberArgument);
         n4.Library = old;
         await n4.Start("--join", n1.ClientAddress).WaitForOutputAsync("of the peer protocol");
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "a member names the cause", () => Cluster.Running.Any(node => node.Process!.HasPrinted("supports only level")),
             Cluster.Describe);
         (await n4.StatusAsync()).ShouldNotBeNull().RaftAppliedIndex.ShouldBe(0UL);
@@ -135,7 +135,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         await n4.KillAsync();
         n4.Library = ThisBuild;
         n4.Start("--join", n1.ClientAddress);
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "n4 is a voter", async () => await n4.GetAsync("k") == "v" && await n4.StatusAsync() is { IsLearner: false }, Cluster.Describe);
     }
 
@@ -152,13 +152,13 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         // A write with an unknown outcome may still take effect, so compare only up to this revision.
         var stored = await store.RangeAsync(StoreRange.StartingWith("w/"), limit: int.MaxValue);
         string[] keys = [.. stored.Entries.OrderBy(entry => entry.ModRevision).Select(entry => entry.Key.ToString())];
-        await Eventually.HoldsAsync("the watch has caught up", () => watched.Count >= keys.Length || watching.IsCompleted);
+        await Poll.UntilAsync("the watch has caught up", () => watched.Count >= keys.Length || watching.IsCompleted);
         watched.Where(entry => entry.ModRevision <= stored.Revision).Select(entry => entry.Key.ToString()).ShouldBe(keys);
         watched.Where(entry => entry.ModRevision <= stored.Revision).Select(entry => entry.Value)
             .ShouldBe(stored.Entries.OrderBy(entry => entry.ModRevision).Select(entry => entry.Value));
         foreach (var node in Cluster.Nodes)
         {
-            var content = await Eventually.GetAsync("a read succeeds", async () => await node.GetAllAsync("w/", serializable: false));
+            var content = await Poll.GetAsync("a read succeeds", async () => await node.GetAllAsync("w/", serializable: false));
             _writers.Acknowledged.Where(write => content.GetValueOrDefault(write.Key) != write.Value).ShouldBeEmpty(node.Name);
             _writers.Refused.Keys.Where(content.ContainsKey).ShouldBeEmpty(node.Name);
         }
@@ -181,7 +181,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
 
     private async Task LeadAsync(RealNode node)
     {
-        await Eventually.HoldsAsync($"{node.Name} leads", async () =>
+        await Poll.UntilAsync($"{node.Name} leads", async () =>
         {
             var leader = await Cluster.LeaderAsync();
             try
@@ -202,13 +202,13 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
     private Task WaitForWritesAsync(int count = EntriesPerSnapshot)
     {
         var target = _writers.Acknowledged.Count + count;
-        return Eventually.HoldsAsync("writes succeed", () => _writers.Acknowledged.Count >= target, Cluster.Describe);
+        return Poll.UntilAsync("writes succeed", () => _writers.Acknowledged.Count >= target, Cluster.Describe);
     }
 
-    private Task WaitForCurrentLevelAsync() => Task.WhenAll(Cluster.Nodes.Select(node => Eventually.HoldsAsync(
+    private Task WaitForCurrentLevelAsync() => Task.WhenAll(Cluster.Nodes.Select(node => Poll.UntilAsync(
         "the level has risen", async () => await node.StatusAsync() is { FeatureLevel: FeatureLevel.Current }, Cluster.Describe)));
 
-    private Task<int[]> GetLevelsAsync() => Eventually.GetAsync("all members report their level", async () =>
+    private Task<int[]> GetLevelsAsync() => Poll.GetAsync("all members report their level", async () =>
     {
         using var json = JsonDocument.Parse((await CliProcess.RunAsync("status", "-o", "json", "--endpoints", Cluster.Endpoints)).Output);
         JsonElement[] rows = [.. json.RootElement.EnumerateArray()];

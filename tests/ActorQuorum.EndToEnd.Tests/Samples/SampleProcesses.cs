@@ -40,14 +40,14 @@ internal sealed class SampleProcesses : IAsyncDisposable
     public async Task ShouldWorkOnTheLeaderOnlyAsync(string program, string work)
     {
         var workers = StartThree(program, "actorquorum.election.timeout = 1s");
-        await Eventually.HoldsAsync("a worker is active", () => workers.Any(worker => GetTerms(worker).Length > 0), ToString);
+        await Poll.UntilAsync("a worker is active", () => workers.Any(worker => GetTerms(worker).Length > 0), ToString);
         var first = workers.First(worker => GetTerms(worker).Length > 0);
 
         first.Kill();
 
         await first.WaitForExitAsync();
         var last = GetTerms(first).Max();
-        await Eventually.HoldsAsync("another worker takes over", () => workers.SelectMany(GetTerms).Max() > last, ToString);
+        await Poll.UntilAsync("another worker takes over", () => workers.SelectMany(GetTerms).Max() > last, ToString);
         workers.SelectMany(GetTerms).CountBy(term => term).Where(term => term.Value > 1).ShouldBeEmpty(ToString());
 
         long[] GetTerms(CliProcess worker) => [.. Regex.Matches(worker.Output, work)

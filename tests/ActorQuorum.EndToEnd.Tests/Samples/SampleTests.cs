@@ -96,7 +96,7 @@ public sealed class SampleTests : IAsyncLifetime
             await counter.WaitForOutputAsync("Type numbers");
             var printed = counter.Output.Length;
             counter.Type(number);
-            await Eventually.HoldsAsync("the counter answers", () => counter.Output.Length > printed, counter.ToString);
+            await Poll.UntilAsync("the counter answers", () => counter.Output.Length > printed, counter.ToString);
             var answer = counter.Output[printed..].Trim();
             if (answer.Split(':')[0] is nameof(QuorumError.ProcessorFailed) or nameof(QuorumError.UnknownProcessor)) return false;
             sum += int.Parse(number, NumberStyles.AllowThousands, CultureInfo.InvariantCulture);
@@ -136,7 +136,7 @@ public sealed class SampleTests : IAsyncLifetime
         var program = Path.Combine(Repository.Root, "samples", "AkkaCluster", "bin", output.Parent!.Name, output.Name, "AkkaCluster");
         var nodes = Programs.StartThree(program, "", $"--akka-ports={FreePorts.BasePort()}");
         foreach (var node in nodes) await node.WaitForOutputAsync("sees 3 members");
-        await Eventually.HoldsAsync("billing runs", () => nodes.Max(GetToken) > 0, Programs.ToString);
+        await Poll.UntilAsync("billing runs", () => nodes.Max(GetToken) > 0, Programs.ToString);
 
         // An election may already have moved it.
         var (first, token) = nodes.Select(node => (node, Token: GetToken(node))).MaxBy(each => each.Token);
@@ -144,7 +144,7 @@ public sealed class SampleTests : IAsyncLifetime
 
         // To the other nodes, a paused process looks like a network partition.
         Signals.Send(first.Id, Signals.Stop);
-        await Eventually.HoldsAsync("billing runs on another node", () => others.Max(GetToken) > token, Programs.ToString);
+        await Poll.UntilAsync("billing runs on another node", () => others.Max(GetToken) > token, Programs.ToString);
         foreach (var node in others) await node.WaitForOutputAsync("sees 2 members");
     }
 

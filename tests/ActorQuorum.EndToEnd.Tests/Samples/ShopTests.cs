@@ -36,7 +36,7 @@ public sealed partial class ShopTests : IAsyncLifetime, IDisposable
     {
         using var client = new QuorumClient(QuorumClientOptions.Parse(Connection));
         await StartAsync(1);
-        await Eventually.HoldsAsync("the first replica reports", () => GetTokens().Count > 0, _samples.ToString);
+        await Poll.UntilAsync("the first replica reports", () => GetTokens().Count > 0, _samples.ToString);
         await StartAsync(2);
         using var login = await _http.PostAsync(new Uri($"{_shops[0].Url}/login/alice"), null);
         _http.DefaultRequestHeaders.Add("Cookie", login.Headers.GetValues("Set-Cookie").Single().Split(';')[0]);
@@ -54,7 +54,7 @@ public sealed partial class ShopTests : IAsyncLifetime, IDisposable
         await CheckAllAsync(client.Store, discount: 40);
         await done.CancelAsync();
         (await calls).ShouldBeGreaterThan(0);
-        await Eventually.HoldsAsync("a new replica reports", () => GetTokens().Exists(run => run.Shop >= 3), _samples.ToString);
+        await Poll.UntilAsync("a new replica reports", () => GetTokens().Exists(run => run.Shop >= 3), _samples.ToString);
         GetTokens().DistinctBy(run => run.Token).Count().ShouldBe(GetTokens().Count, "no two replicas have the same token");
         GetTokens().MinBy(run => run.Token).Shop.ShouldBe(0);
     }
@@ -103,12 +103,12 @@ public sealed partial class ShopTests : IAsyncLifetime, IDisposable
             new StoreTransaction().Put("settings/Shop/Offer", $"item {discount}").Put("settings/Shop/Discount", $"{discount}"));
         foreach (var (process, url) in Running)
         {
-            await Eventually.HoldsAsync("the settings arrive", async () => await GetAsync(url, "/") == $"{discount} % off item {discount}");
-            await Eventually.HoldsAsync("it is ready", async () => (await _http.GetAsync(new Uri($"{url}/ready"))).IsSuccessStatusCode);
+            await Poll.UntilAsync("the settings arrive", async () => await GetAsync(url, "/") == $"{discount} % off item {discount}");
+            await Poll.UntilAsync("it is ready", async () => (await _http.GetAsync(new Uri($"{url}/ready"))).IsSuccessStatusCode);
             (await GetAsync(url, "/me")).ShouldBe("alice", process.ToString());
         }
 
-        await Eventually.HoldsAsync("discovery finds exactly the running replicas", async () =>
+        await Poll.UntilAsync("discovery finds exactly the running replicas", async () =>
         {
             var found = await Task.WhenAll(Enumerable.Range(0, 2 * _shops.Count).Select(_ => GetAsync(_shops[^1].Url, "/any")));
             return found.ToHashSet().SetEquals(Running.Select(shop => $"{shop.Process.Id}"));

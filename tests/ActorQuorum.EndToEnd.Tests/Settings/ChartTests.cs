@@ -150,9 +150,9 @@ public sealed class ChartTests : IAsyncLifetime, IDisposable
     /// <summary>Waits until the pod answers a read, runs each command once, and returns the last output.</summary>
     private async Task<string> RunAsync(int pod, params string[] commands)
     {
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             $"pod {pod} has a quorum",
-            async () => Eventually.IsReady(await CliProcess.RunAsync(StartEtcdctl(pod, "get a")), "deadline exceeded|code = Unavailable"),
+            async () => Poll.IsReady(await CliProcess.RunAsync(StartEtcdctl(pod, "get a")), "deadline exceeded|code = Unavailable"),
             () => string.Join('\n', _pods));
         var output = "";
         foreach (var words in commands) output = (await StartEtcdctl(pod, words).ShouldSucceedAsync()).Output;

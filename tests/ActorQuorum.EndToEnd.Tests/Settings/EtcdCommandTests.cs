@@ -27,7 +27,7 @@ public sealed class EtcdCommandTests : IDisposable
         {
             await third.WaitForOutputAsync("serving clients");
             (await EtcdctlAsync(3, "get", "a")).ShouldBe("a\n1");
-            await Eventually.HoldsAsync("all client URLs are listed", async () =>
+            await Poll.UntilAsync("all client URLs are listed", async () =>
                 await EtcdctlAsync(3, "member", "list") is var list && Enumerable.Range(1, 3).All(n => list.Contains(Client(n))));
         }
 
@@ -122,9 +122,9 @@ public sealed class EtcdCommandTests : IDisposable
     private async Task<string> EtcdctlAsync(int number, params string[] arguments)
     {
         CliProcess? probe = null;
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             $"member {number} has a quorum",
-            async () => Eventually.IsReady(
+            async () => Poll.IsReady(
                 probe = await CliProcess.RunAsync(StartEtcdctl(number, "get", "ready")), "deadline exceeded|code = Unavailable"),
             () => $"{probe}");
         return (await StartEtcdctl(number, arguments).ShouldSucceedAsync()).Output;

@@ -57,7 +57,7 @@ public sealed class SourceTests : IDisposable
         var options = NodeOptionsReader.Read(new ConfigurationBuilder().AddJsonFile(json).Build());
         await using var second = await QuorumNode.StartAsync(options, NullLoggerFactory.Instance);
 
-        await Eventually.HoldsAsync("n2 follows n1", () => !second.Status.Leader.IsNone, first.ToString);
+        await Poll.UntilAsync("n2 follows n1", () => !second.Status.Leader.IsNone, first.ToString);
         second.Status.Members.Select(member => member.Name).ShouldBe(["n1", "n2"], ignoreOrder: true);
         using var answer = JsonDocument.Parse(await aq.SucceedAsync("get", "city", "-w", "json", "--timeout", "60s"));
         answer.RootElement.GetProperty("kvs")[0].GetProperty("value").GetBytesFromBase64().ShouldBe("Köln"u8.ToArray());

@@ -101,7 +101,7 @@ public sealed class StrictTlsClusterTests : IDisposable
         try
         {
             await node.WaitForOutputAsync("serving clients");
-            await Eventually.HoldsAsync(
+            await Poll.UntilAsync(
                 "it is ready", async () => (await CliProcess.RunAsync("health", "-c", file)).ExitCode == 0, node.ToString);
             return node;
         }

@@ -19,7 +19,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
         if (OperatingSystem.IsLinux())
         {
             foreach (var processId in RunningProcesses.FindByCommandLine(_folder.Path)) Signals.Send(processId, Signals.Kill);
-            await Eventually.HoldsAsync("no process uses the folder", () => RunningProcesses.FindByCommandLine(_folder.Path).Length == 0);
+            await Poll.UntilAsync("no process uses the folder", () => RunningProcesses.FindByCommandLine(_folder.Path).Length == 0);
         }
 
         _folder.Dispose();
@@ -30,12 +30,12 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "The test needs Linux's /proc.");
         await using var cluster = await StartAsync();
-        await Eventually.HoldsAsync("all have started", () => RunningProcesses.FindByCommandLine(_folder.Path).Length == 4);
+        await Poll.UntilAsync("all have started", () => RunningProcesses.FindByCommandLine(_folder.Path).Length == 4);
 
         cluster.Kill();
 
         await cluster.WaitForExitAsync();
-        await Eventually.HoldsAsync("no process is left", () => RunningProcesses.FindByCommandLine(_folder.Path).Length == 0);
+        await Poll.UntilAsync("no process is left", () => RunningProcesses.FindByCommandLine(_folder.Path).Length == 0);
     }
 
     [SkippableTheory]
@@ -65,7 +65,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
         (await RequestAsync("kill", "n9")).Errors.ShouldBe("aq: the cluster has no node 'n9'. Its nodes are n1, n2, n3.");
         var words = RestartCommand().Match(cluster.Output).Groups[1].Value.Split(' ');
         (await CliProcess.RunAsync(CliProcess.StartProgram(words[0], words[1..]))).ExitCode.ShouldBe(0);
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "n2 is back",
             () => cluster.Output[cluster.Output.IndexOf("n2 has exited", StringComparison.Ordinal)..]
                 .Contains("n2 follows", StringComparison.Ordinal),
@@ -73,7 +73,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
         (await RequestAsync("start", "n2")).Errors.ShouldBe("aq: n2 is still running.");
         await ShouldReportPortInUseAsync();
 
-        await Eventually.HoldsAsync("n2 serves again", () => cluster.Output.Split("n2 serving clients").Length > 2, cluster.ToString);
+        await Poll.UntilAsync("n2 serves again", () => cluster.Output.Split("n2 serving clients").Length > 2, cluster.ToString);
         cluster.Type("q");
 
         (await cluster.WaitForExitAsync()).ShouldBe(0);

@@ -34,12 +34,12 @@ public sealed class RollingRestartTests
         using var client = new QuorumClient(
             new QuorumClientOptions { Endpoints = [node.ClientAddress, .. cluster.Endpoints.Split(',')], RequestTimeout = s_timeout });
         Endpoint[] endpoints = [.. cluster.Nodes.Select(member => new Endpoint(member.ClientAddress))];
-        foreach (var endpoint in endpoints) await Eventually.GetAsync("the client is connected", async () => await PutOnceAsync(endpoint));
+        foreach (var endpoint in endpoints) await Poll.GetAsync("the client is connected", async () => await PutOnceAsync(endpoint));
         var writers = endpoints.SelectMany(endpoint => Enumerable.Repeat<Func<Task>>(() => PutOnceAsync(endpoint), WritersPerNode))
             .Append(() => client.Store.PutAsync("retried", "v"))
             .Select(write => RepeatAsync(write, node, done.Token)).ToArray();
         var target = Volatile.Read(ref _writes) + 300;
-        await Eventually.HoldsAsync("the writers are busy", () => Volatile.Read(ref _writes) > target);
+        await Poll.UntilAsync("the writers are busy", () => Volatile.Read(ref _writes) > target);
 
         Signals.Send(node.Process!.Id, Signals.Terminate);
         (await node.Process.WaitForExitAsync()).ShouldBe(0);
@@ -50,7 +50,7 @@ public sealed class RollingRestartTests
         _failures.ShouldBeEmpty(cluster.Describe());
         node.Start();
         await node.WaitForStartupAsync();
-        await Eventually.HoldsAsync($"{node.Name} has caught up", async () => await node.GetAsync("once") is not null);
+        await Poll.UntilAsync($"{node.Name} has caught up", async () => await node.GetAsync("once") is not null);
     }
 
     /// <summary>Like etcd's clients, this never repeats a write that it has sent.</summary>

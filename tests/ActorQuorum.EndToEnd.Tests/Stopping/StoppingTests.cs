@@ -23,7 +23,7 @@ public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         (await leader.Process.WaitForExitAsync()).ShouldBe(0);
         var next = await _cluster.LeaderAsync();
         leader.Start();
-        await Eventually.HoldsAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
+        await Poll.UntilAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
         await next.Process!.WaitForOutputAsync($"{leader.Name} is handing over");
     }
 

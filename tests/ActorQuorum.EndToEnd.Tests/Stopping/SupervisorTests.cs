@@ -17,7 +17,7 @@ public sealed class SupervisorTests
         await using var process = StartService(name, node);
 
         (await ReceiveAsync(systemd)).ShouldBe("READY=1");
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "the node is live", async () => await HealthAsync(node, "--live") == (0, $"{node.ClientAddress} is live"));
         var (exitCode, output) = await HealthAsync(node);
         exitCode.ShouldBe(1);
@@ -43,7 +43,7 @@ public sealed class SupervisorTests
         await using var process = StartService($"aq-{Guid.NewGuid():N}", node);
         await scripts.WaitForLineAsync("up socket=");
         await process.WaitForOutputAsync("serving clients");
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "the node is ready", async () => await HealthAsync(node, "--user", "nobody:x") == (0, $"{node.ClientAddress} is ready"));
 
         Signals.Send(process.Id, Signals.Terminate);

@@ -16,7 +16,7 @@ public sealed class DamagedIndexTests
         string[] save = ["snapshot", "save", Path.Combine(cluster.Folder, "b.snap"), .. endpoint];
         string[] recover = ["recover", "-c", node.ConfigFile, "--yes"];
         await cluster.StartAsync();
-        await Eventually.HoldsAsync("the level has risen", async () => await node.StatusAsync() is { FeatureLevel: FeatureLevel.Current });
+        await Poll.UntilAsync("the level has risen", async () => await node.StatusAsync() is { FeatureLevel: FeatureLevel.Current });
         for (var i = 100; i < 400; i++) await node.PutAsync($"k{i}", $"the value of the key k{i}");
         (await CliProcess.RunAsync(save)).ExitCode.ShouldBe(0);
         File.Delete(save[2]);
@@ -25,7 +25,7 @@ public sealed class DamagedIndexTests
 
         await cluster.StartAsync();
         (await CliProcess.RunAsync(["get", "k250", .. endpoint])).Errors.ShouldContain("key index");
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "the doctor advises a recovery",
             async () => (await CliProcess.RunAsync(["doctor", .. endpoint])).Output.Contains("aq recover", StringComparison.Ordinal));
         await node.KillAsync();

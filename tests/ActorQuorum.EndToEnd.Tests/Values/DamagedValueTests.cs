@@ -14,7 +14,7 @@ public sealed class DamagedValueTests
         var (n1, n2, n3) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
         var values = new NumberedValues(count: 256, valueBytes: 8 << 10);
         await cluster.StartAsync();
-        await Eventually.HoldsAsync("the level has risen", async () => await n3.StatusAsync() is { FeatureLevel: FeatureLevel.Current });
+        await Poll.UntilAsync("the level has risen", async () => await n3.StatusAsync() is { FeatureLevel: FeatureLevel.Current });
         await values.WriteAsync(n3);
 
         // A backup makes the member take a snapshot. Without one, its next start would write the values again from the log.
@@ -37,7 +37,7 @@ public sealed class DamagedValueTests
 
         await cluster.StartAsync();
         await values.VerifyAsync(n3);
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "the backup has no damaged value",
             async () => !(save = await SaveAsync(cluster, n3, "after")).HasPrinted("retry when the value is repaired"), cluster.Describe);
         save.ExitCode.ShouldBe(0, save.ToString());

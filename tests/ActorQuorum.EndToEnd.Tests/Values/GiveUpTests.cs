@@ -17,7 +17,7 @@ public sealed class GiveUpTests
         string[] endpoint = ["--endpoints", node.ClientAddress];
         string[] save = ["snapshot", "save", Path.Combine(cluster.Folder, "b.snap"), .. endpoint];
         await cluster.StartAsync();
-        await Eventually.HoldsAsync("the level has risen", async () => await node.StatusAsync() is { FeatureLevel: FeatureLevel.Current });
+        await Poll.UntilAsync("the level has risen", async () => await node.StatusAsync() is { FeatureLevel: FeatureLevel.Current });
         await node.PutAsync("lost key", new string('l', 500));
         await node.PutAsync("kept", new string('k', 500));
         (await CliProcess.RunAsync(save)).ExitCode.ShouldBe(0);

@@ -40,11 +40,11 @@ public sealed class LargeStoreTests : IAsyncLifetime
     public async Task A_store_larger_than_the_heap_is_copied_restarted_saved_and_emptied()
     {
         var (n1, n2, n3) = (Cluster.Nodes[0], Cluster.Nodes[1], Cluster.Nodes[2]);
-        await Eventually.GetAsync("n3 has joined", async () => await n3.PutAsync("first", "write"), Cluster.Describe);
+        await Poll.GetAsync("n3 has joined", async () => await n3.PutAsync("first", "write"), Cluster.Describe);
         await n3.KillAsync();
         await _values.WriteAsync(n1);
         await n3.Start().WaitForOutputAsync("is installing a snapshot");
-        var changed = (await Eventually.GetAsync("a write succeeds", async () => await n3.PutAsync("last", "write"))).Header.Revision + 1;
+        var changed = (await Poll.GetAsync("a write succeeds", async () => await n3.PutAsync("last", "write"))).Header.Revision + 1;
         await n1.PutAsync(new() { Key = GetKey(0), Value = _values.GetValue(-1) });
 
         foreach (var node in Cluster.Nodes) await node.KillAsync();
@@ -128,7 +128,7 @@ public sealed class LargeStoreTests : IAsyncLifetime
         changes[^1].Previous!.Value.ShouldBe(GetBytes(Keys - 2));
 
         await node.CompactAsync(large);
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "the value files have shrunk",
             () => Cluster.Nodes.All(each => each.ValueFiles.Sum(file => file.Exists ? file.Length : 0) < HeapBytes / 10), Cluster.Describe);
         (await client.Store.GetAsync(GetKey(Keys - 1).Memory))!.Value.ShouldBe(GetBytes(Keys - 1));

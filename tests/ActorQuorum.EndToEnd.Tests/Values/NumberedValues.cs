@@ -26,7 +26,7 @@ internal sealed class NumberedValues(int count, int valueBytes)
             var txn = new TxnRequest();
             foreach (var number in numbers)
                 txn.Success.Add(new RequestOp { RequestPut = new() { Key = GetKey(number), Value = GetValue(number) } });
-            await Eventually.GetAsync(
+            await Poll.GetAsync(
                 "a write succeeds", async () => await node.TxnAsync(txn), node.Process!.ToString, alsoWhile: "too many requests");
         });
 
@@ -39,7 +39,7 @@ internal sealed class NumberedValues(int count, int valueBytes)
             {
                 Key = GetKey(numbers[0]), RangeEnd = GetKey(numbers[^1] + 1), Revision = revision, Serializable = serializable,
             };
-            var page = await Eventually.GetAsync("a read succeeds", async () => await node.RangeAsync(request), node.Process!.ToString);
+            var page = await Poll.GetAsync("a read succeeds", async () => await node.RangeAsync(request), node.Process!.ToString);
             page.Kvs.Select(entry => entry.Value).SequenceEqual(numbers.Select(GetValue))
                 .ShouldBeTrue($"{node.Name} has the right values from key {numbers[0]}");
         }

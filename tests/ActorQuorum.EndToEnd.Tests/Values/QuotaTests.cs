@@ -26,7 +26,7 @@ public sealed class QuotaTests
     private static async Task FillAsync(QuorumClient client, RealNode node, string setting, int keyBytes, int valueBytes)
     {
         Exception? error = null;
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             $"the error names {setting}",
             async () =>
             {

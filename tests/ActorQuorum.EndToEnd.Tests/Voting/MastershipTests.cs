@@ -117,7 +117,7 @@ public sealed class MastershipTests
 
         await c.Process.WaitForOutputAsync("C is waiting for a majority");
         VotingMember[] rejoined = [network.Start("A", network.Port(7), wait), network.Start("B", network.Port(8), wait), c];
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "all three agree on the master",
             () => rejoined.All(node => node.Master is { } master && master == c.Master),
             () => string.Join('\n', rejoined.Select(node => node.Process)));

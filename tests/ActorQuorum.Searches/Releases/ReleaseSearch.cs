@@ -1,5 +1,4 @@
 using ActorQuorum.Commands;
-using ActorQuorum.EndToEnd.Tests.Releases;
 using ActorQuorum.Platform;
 using ActorQuorum.Searches.Appends;
 using ActorQuorum.StateMachine;

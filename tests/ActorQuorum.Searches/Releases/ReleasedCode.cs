@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Runtime.Loader;
-using ActorQuorum.EndToEnd.Tests.Releases;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 

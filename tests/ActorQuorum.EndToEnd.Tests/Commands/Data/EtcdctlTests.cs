@@ -33,7 +33,7 @@ public sealed class EtcdctlTests(ThreeNodes three)
 
         (await EtcdctlAsync("move-leader", id)).Output.ShouldContain("Leadership transferred from ");
 
-        await Eventually.HoldsAsync("the follower becomes the leader", async () => await _cluster.LeaderAsync() == follower);
+        await Poll.UntilAsync("the follower becomes the leader", async () => await _cluster.LeaderAsync() == follower);
     }
 
     private async Task<CliProcess> EtcdctlAsync(params IEnumerable<string> arguments)

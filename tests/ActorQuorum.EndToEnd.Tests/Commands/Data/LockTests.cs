@@ -90,7 +90,7 @@ public sealed class LockTests(OneNode server) : IClassFixture<OneNode>
             Holders = hung.Store(),
         };
         var acquisition = session.AcquireAsync(Keyspace.Default, "slow", Timeout.InfiniteTimeSpan);
-        await Eventually.HoldsAsync("the client looks up the wait reason", () => hung.Endpoints[0].Link.Channel.HasEverConnected, () => "");
+        await Poll.UntilAsync("the client looks up the wait reason", () => hung.Endpoints[0].Link.Channel.HasEverConnected, () => "");
 
         Signals.Send(holder.Id, Signals.Interrupt);
 
@@ -104,7 +104,7 @@ public sealed class LockTests(OneNode server) : IClassFixture<OneNode>
         await cluster.StartAsync();
         await using var process = CliProcess.Start(
             "lock", "lost", "--ttl", "8s", "--endpoints", cluster.Endpoints, "--", "sh", "-c", "sleep 300 >/dev/null 2>&1 & echo $!; wait");
-        await Eventually.HoldsAsync("the command runs", () => process.Output.Length > 0, process.ToString);
+        await Poll.UntilAsync("the command runs", () => process.Output.Length > 0, process.ToString);
 
         foreach (var node in cluster.Nodes.Take(2)) await node.KillAsync();
 

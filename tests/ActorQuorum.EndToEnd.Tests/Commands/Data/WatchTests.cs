@@ -18,7 +18,7 @@ public sealed class WatchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await watch.WaitForOutputAsync("kill/before");
         for (var i = 0; i < 20; i++) await watched.PutAsync("kill/key", $"value {i}");
         await watched.KillAsync();
-        await Eventually.GetAsync("the others accept writes", async () => await others[0].PutAsync("other", ""), _cluster.Describe);
+        await Poll.GetAsync("the others accept writes", async () => await others[0].PutAsync("other", ""), _cluster.Describe);
         for (var i = 20; i < 40; i++) await others[i % 2].PutAsync("kill/key", $"value {i}");
         await watch.WaitForOutputAsync("value 39");
 
@@ -58,7 +58,7 @@ public sealed class WatchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         string[] previous = format == "table" ? ["--prev-kv"] : [];
         await using var watch = CliProcess.Start(
             ["watch", "format/", "--prefix", "--rev", $"{revision}", "-o", format, "--endpoints", node.ClientAddress, .. previous]);
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "all events are printed",
             () => Task.FromResult(watch.Output.Split('\n').Length >= lines && watch.Output.Length > 0),
             watch.ToString);

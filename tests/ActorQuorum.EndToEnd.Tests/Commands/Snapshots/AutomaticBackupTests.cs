@@ -21,10 +21,10 @@ public sealed class AutomaticBackupTests : IDisposable
         await cluster.StartAsync();
         await cluster.Nodes[0].WriteAsync("before", "1");
 
-        await Eventually.HoldsAsync("the doctor reports the command", async () =>
+        await Poll.UntilAsync("the doctor reports the command", async () =>
             (await CliProcess.RunAsync("doctor", "--endpoints", cluster.Endpoints)).Output.Contains("backup.command failed for"));
         await File.WriteAllTextAsync(gate, "");
-        await Eventually.HoldsAsync("a copy has the key", async () =>
+        await Poll.UntilAsync("a copy has the key", async () =>
             (await CliProcess.RunAsync("snapshot", "status", copy)).Output.Contains("keys      1"));
         foreach (var node in cluster.Nodes) await node.KillAsync();
         foreach (var node in cluster.Nodes) Directory.Delete(node.DataDirectory, recursive: true);
@@ -45,16 +45,16 @@ public sealed class AutomaticBackupTests : IDisposable
         await File.AppendAllTextAsync(taker.ConfigFile, $"\nactorquorum.backup.directory = \"{_folder.Path.Replace('\\', '/')}\"\n");
         await cluster.StartAsync();
         var notes = cluster.Nodes.Skip(1).Select(node => Path.Combine(node.DataDirectory, "backups-expected")).ToList();
-        await Eventually.HoldsAsync("the others know of the backups", () => notes.TrueForAll(File.Exists));
+        await Poll.UntilAsync("the others know of the backups", () => notes.TrueForAll(File.Exists));
 
         await taker.KillAsync();
         Directory.Delete(taker.DataDirectory, recursive: true);
         await File.WriteAllTextAsync(taker.ConfigFile, plain);
         taker.Start();
 
-        await Eventually.HoldsAsync("both report it", async () => await CountReportsAsync() == 2, cluster.Describe);
+        await Poll.UntilAsync("both report it", async () => await CountReportsAsync() == 2, cluster.Describe);
         notes.ForEach(File.Delete);
-        await Eventually.HoldsAsync("the problem is gone", async () => await CountReportsAsync() == 0, cluster.Describe);
+        await Poll.UntilAsync("the problem is gone", async () => await CountReportsAsync() == 0, cluster.Describe);
 
         async Task<int?> CountReportsAsync() =>
             (await cluster.Nodes[1].StatusAsync())?.Problems.Count(problem => problem.Kind == "backups-ended");

@@ -28,7 +28,7 @@ public sealed class BackupSourceTests
         await old.WaitForValueAsync("early", "1");
         await old.Process!.WaitForOutputAsync("has started and is serving reads");
         foreach (var link in links) link.Dispose();
-        await Eventually.HoldsAsync("it has no leader", async () => await old.StatusAsync() is { Leader: 0 });
+        await Poll.UntilAsync("it has no leader", async () => await old.StatusAsync() is { Leader: 0 });
         await current.WriteAsync("late", "1");
 
         var preferred = await SaveAsync("preferred", $"{old.ClientAddress},{current.ClientAddress}");
@@ -68,7 +68,7 @@ public sealed class BackupSourceTests
         await survivor.WriteAsync("key", "1");
         await survivor.Process!.WaitForOutputAsync("has started and is serving reads");
         await cluster.Nodes[1].KillAsync();
-        await Eventually.HoldsAsync("it has no leader", async () => await survivor.StatusAsync() is { Leader: 0 });
+        await Poll.UntilAsync("it has no leader", async () => await survivor.StatusAsync() is { Leader: 0 });
         using var hung = new TcpListener(IPAddress.Loopback, 0);
         hung.Start();
 

@@ -48,7 +48,7 @@ public sealed class MoveFromEtcdTests
 
         CliProcess[] members = [first, second, third];
         foreach (var member in members) await member.WaitForOutputAsync("serving clients");
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "a member follows a leader", () => members.Any(member => member.HasPrinted(" follows ")), first.ToString);
         (await AskAsync(cluster.Endpoints)).ShouldBe(expected);
         await MoveBackAsync(cluster, expected, history);

@@ -65,7 +65,7 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     {
         var bench = CliProcess.Start(
             "bench", "put", "--seconds", "600", "--warmup", "0", "--clients", "2", "-o", "simple", "--endpoints", _cluster.Endpoints);
-        await Eventually.HoldsAsync(
+        await Poll.UntilAsync(
             "the benchmark has written more keys than the other tests", async () => await BenchKeysAsync() > OtherKeys, bench.ToString);
         Signals.Send(bench.Id, Signals.Interrupt);
 

@@ -15,7 +15,7 @@ public sealed class DebugTests(ThreeNodes three)
         var leader = await _cluster.LeaderAsync();
         await leader.PutAsync("debug", "1");
         foreach (var node in _cluster.Nodes)
-            await Eventually.HoldsAsync(
+            await Poll.UntilAsync(
                 $"{node.Name} has the last entry", async () => await node.GetAsync("debug", serializable: true) == "1");
         using var json = JsonDocument.Parse((await CliAsync("debug", "--all", "-o", "json")).Output);
         var nodes = json.RootElement.EnumerateArray().ToDictionary(node => node.GetProperty("name").GetString()!);

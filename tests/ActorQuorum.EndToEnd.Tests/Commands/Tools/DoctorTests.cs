@@ -14,7 +14,7 @@ public sealed class DoctorTests
         full.Start("--set", "storage.disk-quota=1MiB");
         await cluster.StartAsync();
         await asked.PutAsync("large", new string('x', 1_000_000));
-        await Eventually.HoldsAsync("n1 hears of n2's store", async () => await asked.StatusAsync() is { Problems.Count: > 0 });
+        await Poll.UntilAsync("n1 hears of n2's store", async () => await asked.StatusAsync() is { Problems.Count: > 0 });
         const string Warning = "The store of n2 uses 95% of its disk quota. Delete keys, or raise storage.disk-quota on all members.";
         (await RunAsync("status", asked.ClientAddress)).Output.ShouldEndWith($"warning (store-near-disk-quota): {Warning}");
         (await RunAsync("health", asked.ClientAddress)).Output.ShouldEndWith(Warning);

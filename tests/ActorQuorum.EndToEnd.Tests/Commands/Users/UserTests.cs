@@ -70,7 +70,7 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         (await CliProcess.RunAsync(["lease", "grant", "9s", "--id", "a1", .. options])).ExitCode.ShouldBe(0);
         var logins = await CountLoginsAsync(node);
         await using var renewing = CliProcess.Start(["lease", "keep-alive", "a1", .. options]);
-        await Eventually.HoldsAsync("renews twice", () => renewing.Output.Split('\n').Length >= 2, renewing.ToString);
+        await Poll.UntilAsync("renews twice", () => renewing.Output.Split('\n').Length >= 2, renewing.ToString);
         (await CountLoginsAsync(node)).ShouldBe(logins + 1);
     }
 

@@ -25,6 +25,6 @@ internal static class Load
         foreach (var machine in trial.Machines) await machine.WaitForKeyAsync(key);
     }
 
-    public static Task WaitForKeyAsync(this Machine machine, string key) => Eventually.HoldsAsync(
+    public static Task WaitForKeyAsync(this Machine machine, string key) => Poll.UntilAsync(
         $"{machine.Member.Name} has {key}", async () => await machine.Store.GetAsync(key, Consistency.Serializable) is not null);
 }

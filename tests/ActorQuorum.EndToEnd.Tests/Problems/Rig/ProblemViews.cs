@@ -129,5 +129,5 @@ internal sealed partial class ProblemViews(Machine machine, ProblemRow row)
         new(method, $"http://{machine.Member.ClientAddress}/{path}");
 
     private Task WaitAsync(string what, Func<Task<bool>> condition) =>
-        Eventually.HoldsAsync($"{what} on {machine.Member.Name}", condition, () => _lastAnswer, pause: s_pause);
+        Poll.UntilAsync($"{what} on {machine.Member.Name}", condition, () => _lastAnswer, pause: s_pause);
 }

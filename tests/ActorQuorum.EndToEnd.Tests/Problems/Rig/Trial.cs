@@ -53,7 +53,7 @@ internal sealed class Trial(ProblemRow row) : IAsyncDisposable
     public async Task StartAsync()
     {
         foreach (var machine in Machines) await machine.StartAsync();
-        await Eventually.HoldsAsync("all members follow n1", () =>
+        await Poll.UntilAsync("all members follow n1", () =>
         {
             Machines.Skip(1).FirstOrDefault(machine => machine.Node.IsLeader)?.Node.Actors.HandOver(N1.Node.Status.Self.Id);
             return Machines.All(IsSettled);
@@ -70,7 +70,7 @@ internal sealed class Trial(ProblemRow row) : IAsyncDisposable
     public async Task SeeNothingAsync(Machine machine)
     {
         await WaitUntilHealthyAsync(machine);
-        await Eventually.HoldsAsync("the problem is absent before its cause", async () => !await IsReportedAsync(machine));
+        await Poll.UntilAsync("the problem is absent before its cause", async () => !await IsReportedAsync(machine));
     }
 
     public Task WaitUntilHealthyAsync(Machine machine) => new ProblemViews(machine, row).WaitForProbesAsync(Severity.Warning);
@@ -78,7 +78,7 @@ internal sealed class Trial(ProblemRow row) : IAsyncDisposable
     public Task WaitForProblemAsync(Machine machine) => ApproachAsync(machine, () => Task.CompletedTask);
 
     /// <summary>Repeats a step that brings a member closer to the problem, until the member reports it.</summary>
-    public Task ApproachAsync(Machine machine, Func<Task> step) => Eventually.HoldsAsync("the problem is reported", async () =>
+    public Task ApproachAsync(Machine machine, Func<Task> step) => Poll.UntilAsync("the problem is reported", async () =>
     {
         await step();
         return await IsReportedAsync(machine);

@@ -59,7 +59,7 @@ internal static class Backups
     private static Task<string> WaitForBackupAsync(Trial trial)
     {
         var folder = trial.GetPath("backups");
-        return Eventually.GetAsync(
+        return Poll.GetAsync(
             "a backup exists", () => Task.FromResult(Directory.Exists(folder) ? Directory.GetFiles(folder, "*.snap").Min() : null));
     }
 }

@@ -69,7 +69,7 @@ internal static class Handlers
         trial.N3.Configure("election.priority = 0");
         await trial.N3.StartAsync();
         await trial.SeeNothingAsync(trial.N3);
-        await Eventually.HoldsAsync("an older member leads", () => trial.N3.Node.Replica.HasOlderLeader);
+        await Poll.UntilAsync("an older member leads", () => trial.N3.Node.Replica.HasOlderLeader);
         counter.Type("5");
         await trial.SeeAsync(trial.N3);
 

@@ -5,17 +5,17 @@ using Grpc.Core;
 namespace ActorQuorum.EndToEnd.Tests.Harness;
 
 /// <summary>Polls until a condition is true. A failed call fails the test, unless its node is not ready yet.</summary>
-internal static class Eventually
+internal static class Poll
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    public static Task HoldsAsync(
+    public static Task UntilAsync(
         string what, Func<Task<bool>> condition, Func<string>? describe = null, TimeSpan? within = null, TimeSpan? pause = null) =>
         GetAsync(what, async () => await condition() ? new object() : null, describe, within, pause: pause);
 
-    public static Task HoldsAsync(string what, Func<bool> condition, Func<string>? describe = null) =>
-        HoldsAsync(what, () => Task.FromResult(condition()), describe);
+    public static Task UntilAsync(string what, Func<bool> condition, Func<string>? describe = null) =>
+        UntilAsync(what, () => Task.FromResult(condition()), describe);
 
     /// <summary>Whether there is no connection, no leader, or no answer in time. A refusal or an internal error does not count.</summary>
     public static bool IsNotReady(CallFailedException error) =>
