@@ -50,7 +50,7 @@ internal sealed class SettingNames(JsonSettings json)
             var name = GetName(entry, prefixBytes);
             if (keys.TryGetValue(name, out var hidden)) warnings.Add($"'{entry.Key}' hides '{hidden.Key}': delete one of them");
             if (name.Length > 0) keys[name] = entry;
-            if (name is not ("" or [.., ':']) || !MalformedJson.IsMatch(ReadText(entry.Value))) continue;
+            if (name is not ("" or [.., ':']) || !MalformedJson.IsMatch(ReadText(entry.Value), isOverwritten: true)) continue;
             warnings.Add($"'{entry.Key}' names no section, so its document has no effect: end the key with the section's name");
             hasRefused = true;
         }
@@ -66,8 +66,11 @@ internal sealed class SettingNames(JsonSettings json)
             var text = ReadText(entry.Value);
             var values = TryExpand(name, text, ref room, out var isArray, out var problem);
             var previous = _documents.TryGetValue(name, out var known) && known.CreatedAt == entry.CreateRevision ? known : null;
-            var isPlainValue = problem == NoDocument
-                && !(previous is null ? MalformedJson.IsMatch(text) : MalformedJson.IsFailedEdit(text, previous.IsArray));
+            var isPlainValue = problem == NoDocument && !(previous is null
+                ? MalformedJson.IsMatch(text, isOverwritten: entry.Version > 1)
+                : MalformedJson.IsFailedEdit(text, previous.IsArray));
+            if (isPlainValue && (previous is null ? MalformedJson.IsUnquotedObject(text) : text is ['{' or '[', ..]))
+                warnings.Add($"'{entry.Key}' is read as plain text, because {problem}");
             if (isPlainValue) problem = null;
             if (problem is not null && previous is not null)
             {

@@ -22,6 +22,7 @@ public sealed class JsonSettingTests
             var random = new Random(seed);
             var text = Draw(random, depth: 0);
             if (seed % 3 == 0) text = text.Remove(random.Next(text.Length), 1);
+            if (Regex.IsMatch(text, @"^\s*(\[[\w.-]+\]|\[\[[\w.-]+\]\]|\[{3}[\w.-]+\]{3})\s*$")) continue; // [tru] is text, like [INFO].
             var old = Regex.IsMatch(text, @"^(?>\s|//.*|/\*(?s:.*?)\*/)*\[") ? "[1]" : "{\"old\": 1}";
             var encoding = s_encodings[random.Next(s_encodings.Length)];
             var names = new SettingNames(JsonSettings.AsSections);
@@ -41,12 +42,14 @@ public sealed class JsonSettingTests
     [InlineData("'{\"Discount\": 20}'", true)]
     [InlineData("\"{\\\"Discount\\\": 20}\"", true)]
     [InlineData("{Discount:20}", true)]
+    [InlineData("{Title: Shop, Discount: 20}", true)]
     [InlineData("{'Discount': 20}", true)]
     [InlineData("[1, 2", true)]
     [InlineData("[::1]:80", false)]
     [InlineData("{Timestamp:HH:mm} [{Level}] {Message:lj}", false)]
     [InlineData("[{Level:u3}] \"{Message}\"", false)]
     [InlineData("{0:N2}", false)]
+    [InlineData("{user: name}", false)]
     [InlineData("{id:int}", false)]
     [InlineData("[0,100)", false)]
     [InlineData("//server/share", false)]
@@ -58,6 +61,23 @@ public sealed class JsonSettingTests
         names.HasRefusedDocument.ShouldBe(isBroken);
     }
 
+    [Theory]
+    [InlineData("{user: name}")]
+    [InlineData("{retries: 3}")]
+    public void An_object_without_quotes_only_warns_unless_it_replaces_a_document(string text)
+    {
+        var names = new SettingNames(JsonSettings.AsSections);
+        HashSet<string> warnings = [];
+
+        names.Read([new StoreEntry("s", text, 1, 1, 1)], prefixBytes: 0, warnings)["s"].ShouldBe(text);
+
+        names.HasRefusedDocument.ShouldBeFalse();
+        warnings.ShouldHaveSingleItem().ShouldContain("is read as plain text");
+        Read(names, "{\"On\": true}");
+        Read(names, text).ShouldBe([new("s:On", "True")]);
+        names.HasRefusedDocument.ShouldBeTrue();
+    }
+
     [Fact]
     public void A_valid_value_replaces_one_of_any_type_as_in_a_new_replica()
     {
@@ -65,6 +85,7 @@ public sealed class JsonSettingTests
         [
             "{\"On\": true}", "{}", "[1, 2]", "[]", "false", "0", "null", "off", "\"off\"", "", "[::1]:80", "[0,100)", "//server/share",
             "{Timestamp:HH:mm} [{Level}] {Message:lj}", "Sale [beta]", "https://shop/{id}", "[{Level:u3}] \"{Message}\"",
+            "[::1]", "[0-9]", "[INFO]", "{Message}", "{{Name}}", "{0:N2}", "{id:int}", "/api/(v1", "[https://shop]",
         ];
         foreach (var json in Enum.GetValues<JsonSettings>())
         {
@@ -99,7 +120,7 @@ public sealed class JsonSettingTests
     }
 
     private static List<KeyValuePair<string, string?>> Read(SettingNames names, Bytes value) =>
-        [.. names.Read([new StoreEntry("s", value, 1, 1, 1)], prefixBytes: 0, new HashSet<string>())];
+        [.. names.Read([new StoreEntry("s", value, 1, 2, 2)], prefixBytes: 0, new HashSet<string>())];
 
     private static List<KeyValuePair<string, string?>>? ReadAsFile(string text)
     {
