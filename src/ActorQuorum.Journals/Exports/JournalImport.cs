@@ -71,7 +71,13 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         // Each cluster knows the projections. Without any, the import needs only the clusters of its ids.
         if (_ids.Values.FirstOrDefault(id => id.Last > id.Head) is { } growing
             && await Registration.ListNamesAsync(growing.Place.Part, cancellationToken).AnyContext() is [_, ..])
-            StoppedProjections = await new ProjectionAdmin(router).StopForImportAsync(check.NewTags, cancellationToken).AnyContext();
+        {
+            var admin = new ProjectionAdmin(router);
+            StoppedProjections = _ids.Values.All(id => id.IsOwn)
+                ? await admin.StopForForeignImportAsync(check.NewTags, cancellationToken).AnyContext()
+                : await admin.StopForImportAsync(check.NewTags, cancellationToken).AnyContext();
+        }
+
         var fresh = _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).ToList();
         var shortened = fresh.FindAll(id => id.Value.DeletedTo > 0 || id.Value.First?.Event.SequenceNr > 1).ConvertAll(id => id.Key);
         if (shortened.Count > 0

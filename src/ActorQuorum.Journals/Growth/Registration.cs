@@ -24,6 +24,7 @@ internal enum Defects
     None = 0,
     ChangedQuery = 1,
     MissedErasedEvents = 2,
+    PossiblyRepeatedEvents = 4,
 }
 
 /// <summary>An erased event whose only copy is in a running batch, with the lease of the process that runs the batch.</summary>

@@ -11,9 +11,9 @@ namespace ActorQuorum.Journals.Projections;
 /// <summary>
 /// Tells an import whether a read model may contain events of a persistence ID that one cluster no longer has. Before each erasure, a
 /// 32-bit hash of the ID is stored for each projection. The state machine counts erasures independently, so a missing hash is noticed,
-/// for example after an older tool's erasure. Every ID matches then, as it does after a restore, whose lost IDs are unknown.
+/// for example after an older tool's erasure. The filter is incomplete then, as it is after a restore, whose lost IDs are unknown.
 /// </summary>
-internal sealed class ErasedIdFilter(HashSet<long>? hashes)
+internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
 {
     private const char Letter = 'f';
     private const int FirstPageKeys = 256;
@@ -38,7 +38,6 @@ internal sealed class ErasedIdFilter(HashSet<long>? hashes)
 
     public static async Task<ErasedIdFilter> ReadAsync(Registration stored, CancellationToken cancellationToken)
     {
-        if (stored.Begun.RaftId != stored.RaftId) return new(null);
         HashSet<long> hashes = [];
         var erasures = stored.Begun.Erasures;
         var reader = new StoreReader(stored.Part.Other);
@@ -48,10 +47,12 @@ internal sealed class ErasedIdFilter(HashSet<long>? hashes)
             erasures += page.Sum(entry => entry.Version);
         }
 
-        return new(erasures < stored.Account.Erasures ? null : hashes);
+        return new(hashes, stored.Begun.RaftId == stored.RaftId && erasures >= stored.Account.Erasures);
     }
 
-    public bool MayContain(string persistenceId) => hashes is null || hashes.Contains(Hash(KeyName.Of(persistenceId)));
+    public bool MayContain(string persistenceId) => !isComplete || Contains(persistenceId);
+
+    public bool Contains(string persistenceId) => hashes.Contains(Hash(KeyName.Of(persistenceId)));
 
     private static long Hash(KeyName id) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(id.Span));
 

@@ -133,16 +133,36 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     /// <param name="cancellationToken">Stops the work.</param>
     public Task<List<string>> StopForImportAsync(
         IReadOnlyCollection<(string Id, string? Tag)> events, CancellationToken cancellationToken) => ChangeAffectedAsync(
-        stored => events.Where(next => stored.MayHaveForgotten && next.Tag == stored.Slot.Tag).Select(next => next.Id),
-        stored => Stop(stored, Halt.AfterImport), cancellationToken);
+        (stored, erased) => SelectIds(events, stored).Any(erased.MayContain), stored => Stop(stored, Halt.AfterImport), cancellationToken);
+
+    /// <summary>
+    /// Like <see cref="StopForImportAsync"/>, for a file that shares no persistence ID with the journal. Only an ID that is known to be
+    /// erased stops a projection then. If unknown IDs have vanished, the projection continues with a defect, because only the operator can
+    /// tell whether the file has those.
+    /// </summary>
+    public async Task<List<string>> StopForForeignImportAsync(
+        IReadOnlyCollection<(string Id, string? Tag)> events, CancellationToken cancellationToken)
+    {
+        var stopped = await ChangeAffectedAsync(
+            (stored, erased) => SelectIds(events, stored).Any(erased.Contains), stored => Stop(stored, Halt.AfterImport), cancellationToken)
+            .AnyContext();
+        await ChangeAffectedAsync(
+            (stored, erased) => stored.Halt != Halt.AfterImport && SelectIds(events, stored).Any(erased.MayContain),
+            stored => stored with { Defects = stored.Defects | Defects.PossiblyRepeatedEvents }, cancellationToken).AnyContext();
+        return stopped;
+    }
 
     /// <summary>These imported IDs lack their deleted events. That is a gap for each projection whose copies were erased.</summary>
-    public Task<List<string>> MarkGapsAsync(IReadOnlyCollection<string> ids, CancellationToken cancellationToken) =>
-        ChangeAffectedAsync(stored => stored.CopyErasures > 0 ? ids : [], stored => stored with { AcceptedLosses = -1 }, cancellationToken);
+    public Task<List<string>> MarkGapsAsync(IReadOnlyCollection<string> ids, CancellationToken cancellationToken) => ChangeAffectedAsync(
+        (stored, erased) => stored.CopyErasures > 0 && ids.Any(erased.MayContain), stored => stored with { AcceptedLosses = -1 },
+        cancellationToken);
 
-    /// <summary>Changes each projection whose <see cref="ErasedIdFilter"/> matches one of the selected IDs. Returns their names.</summary>
+    private static IEnumerable<string> SelectIds(IEnumerable<(string Id, string? Tag)> events, Registration stored) =>
+        events.Where(next => stored.MayHaveForgotten && next.Tag == stored.Slot.Tag).Select(next => next.Id);
+
+    /// <summary>Changes each projection that is affected in one of its clusters. Returns their names.</summary>
     private async Task<List<string>> ChangeAffectedAsync(
-        Func<Registration, IEnumerable<string>> selectIds, Func<Registration, Registration> change, CancellationToken cancellationToken)
+        Func<Registration, ErasedIdFilter, bool> isAffected, Func<Registration, Registration> change, CancellationToken cancellationToken)
     {
         List<string> changed = [];
         foreach (var name in await ListNamesAsync(cancellationToken).AnyContext())
@@ -151,7 +171,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             {
                 if (stored is not { Exists: true, Halt: not Halt.Removed }) continue;
                 var erased = await ErasedIdFilter.ReadAsync(stored, cancellationToken).AnyContext();
-                if (!selectIds(stored).Any(erased.MayContain)) continue;
+                if (!isAffected(stored, erased)) continue;
                 await ChangeAsync(name, (now, _) => change(now), cancellationToken).AnyContext();
                 changed.Add(name);
                 break;

@@ -3,6 +3,7 @@ using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Hosting;
 using Akka.Actor;
 using Akka.Hosting;
@@ -178,6 +179,46 @@ public sealed class ProjectionGuardTests : ProjectionRig
         Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
 
         Cluster.RunUntil(() => Batches.Count > 0, "the projection has the imported event", withinSeconds: 3);
+    });
+
+    [Theory]
+    [InlineData("restore", "new")]
+    [InlineData("restore", "new known")]
+    [InlineData("older erasure", "new")]
+    [InlineData("older erasure", "new known")]
+    public void After_unknown_ids_have_vanished_only_a_file_of_this_journal_stops_a_projection(string loss, string ids) => Run(() =>
+    {
+        Write(Record("known", 1, count: 1));
+        Write(Record("erased", 1, count: 1));
+        Start(AppendAsync);
+        if (loss == "restore")
+        {
+            Cluster.Crash(Host);
+            var backup = Stranger.SaveBackup(Cluster);
+            Cluster.Crash(Cluster.Nodes[0]);
+            Cluster.Successor = Cluster.RestoreBackup(Cluster.Nodes[0], backup);
+            Cluster.Successor.Start();
+            Cluster.RunFor(TimeSpan.FromSeconds(25));
+            Start(AppendAsync);
+            Operate(admin => admin.OrderAsync(Name, null, default));
+        }
+        else
+        {
+            Erase("erased");
+            Operate(async admin => await ErasedIdFilter.ClearAsync((await admin.ReadAsync(Name, default))[0], default));
+        }
+
+        ShouldBe(HealthStatus.Healthy);
+        var batches = Batches.Count;
+        var file = ids.Split(' ').Select(id => new ExportedEvent(new(0, id, new(id == "new" ? 1 : 2, 1, "w", "", [], new(4, "", [1])))));
+
+        Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
+
+        Cluster.RunFor(TimeSpan.FromSeconds(6));
+        ShouldBe(HealthStatus.Unhealthy, ids == "new" ? "It continues after an import" : "It has stopped after an import");
+        if (ids == "new") Batches.Count.ShouldBeGreaterThan(batches);
+        Operate(admin => admin.OrderAsync(Name, null, default));
+        ShouldBe(HealthStatus.Healthy);
     });
 
     [Fact]
