@@ -94,7 +94,13 @@ internal sealed class RecordMover(JournalRouter router)
             if (share.Version != view.Version) throw new StaleRouteException();
             var slices = view.Map!.GetSlicesOf(cluster).Where(slice => !share.IsSettled(slice)).ToHashSet();
             if (slices.Count == 0 && share.Settled is not null) return true;
-            foreach (var former in slices.SelectMany(slice => view.Map.GetChain(slice).Skip(1)).Distinct().Order())
+            var formers = slices.SelectMany(slice => view.Map.GetChain(slice).Skip(1)).Distinct().Order().ToList();
+
+            // Only the settlement keeps a delayed copy from reviving an erased ID, so none is sent while another cluster prevents it.
+            foreach (var former in formers.Count > 1 ? formers : [])
+                if (await PreventsSettlementAsync(view, view.Parts[former], slices, cancellationToken).AnyContext())
+                    return false;
+            foreach (var former in formers)
             {
                 await foreach (var ids in ListIdsAsync(view, view.Parts[former], slices, cancellationToken).AnyContext())
                 {
@@ -107,6 +113,12 @@ internal sealed class RecordMover(JournalRouter router)
             return result == ChangeResult.Outdated ? throw new StaleRouteException() : result is not null;
         },
         cancellationToken);
+
+    /// <summary>Whether a cluster has IDs to move, but is below the feature level of records. No map has the probe's version.</summary>
+    private async Task<bool> PreventsSettlementAsync(
+        JournalView view, JournalPart former, HashSet<int> slices, CancellationToken cancellationToken) =>
+        await former.TryChangeAsync(new Settlement(Version: -1, RaftId: 0), cancellationToken).AnyContext() is null
+        && await ListIdsAsync(view, former, slices, cancellationToken).AnyAsync(ids => ids.Length > 0, cancellationToken).AnyContext();
 
     /// <summary>A damaged id must not keep all others unsettled. Its record says that its erasure is due.</summary>
     private async Task<bool> MoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)

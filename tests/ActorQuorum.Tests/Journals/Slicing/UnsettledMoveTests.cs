@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
@@ -50,6 +51,26 @@ public sealed class UnsettledMoveTests : ActorsRig
         Rig["b"].KnowsRecords = true;
         await new RecordMover(Connect().Journal).SettleAsync(default);
         (await RecoverAsync()).ShouldBe([2, 3]);
+    }
+
+    /// <summary>Until the settlement, a copy that is delayed past an erasure would bring the ID's record back.</summary>
+    [Fact]
+    public async Task No_record_is_copied_in_the_background_while_a_former_cluster_prevents_the_settlement()
+    {
+        Rig["first"].KnowsRecords = false;
+        await PersistAsync(1);
+        await Rig.AddAsync("b");
+        await PersistAsync(2);
+
+        await Rig.AddAsync("c", relieves: "b");
+
+        (await FindClusterOfRecordAsync()).ShouldBe("b");
+        (await RecoverAsync()).ShouldBe([1, 2]);
+        Rig["first"].KnowsRecords = true;
+        await new RecordMover(Connect().Journal).SettleAsync(default);
+        (await FindClusterOfRecordAsync()).ShouldBe("c");
+
+        async Task<string> FindClusterOfRecordAsync() => (await Rig.Start().Reader.FindAsync(KeyName.Of(Id), default)).Part.Name;
     }
 
     [Fact]
