@@ -9,7 +9,8 @@ namespace ActorQuorum.TestKit.Hosting;
 /// <remarks>The options are public, but they are reached through reflection so that this package needs no further dependency.</remarks>
 internal static class HostedHttpClients
 {
-    private static readonly TimeSpan s_defaultTimeout = TimeSpan.FromSeconds(100);
+    /// <summary>Replaces the default before the application configures a client, so that an explicit 100 seconds differs from it.</summary>
+    private static readonly TimeSpan s_defaultTimeout = TimeSpan.FromSeconds(100) + TimeSpan.FromTicks(1);
 
     public static void Simulate(IServiceCollection services, TimeProvider time)
     {
@@ -23,6 +24,7 @@ internal static class HostedHttpClients
     {
         options.GetType().GetProperty("HandlerLifetime")!.SetValue(options, Timeout.InfiniteTimeSpan);
         var timeout = new StrongBox<TimeSpan>(Timeout.InfiniteTimeSpan);
+        GetList(options, "HttpClientActions").Insert(0, (HttpClient client) => { client.Timeout = s_defaultTimeout; });
         GetList(options, "HttpClientActions").Add((HttpClient client) =>
         {
             // The default does not apply, because the constructor of a typed client can still switch it off unnoticed.

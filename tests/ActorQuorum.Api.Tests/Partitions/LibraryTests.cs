@@ -22,16 +22,18 @@ public sealed class LibraryTests
         server.Requests.ShouldBe(3);
     }), Quick);
 
-    [Fact]
-    public void The_configured_timeout_of_a_hosts_HttpClient_expires_in_virtual_time() => FaultSearch.Run(Alone(async program =>
+    [Theory]
+    [InlineData(2)]
+    [InlineData(100)]
+    public void The_configured_timeout_of_a_hosts_HttpClient_expires_in_virtual_time(int seconds) => FaultSearch.Run(Alone(async program =>
     {
         var http = await StartClientAsync(
             program, new(program.Time) { Latency = TimeSpan.FromHours(1) },
-            client => client.ConfigureHttpClient(http => http.Timeout = TimeSpan.FromSeconds(2)));
+            client => client.ConfigureHttpClient(http => http.Timeout = TimeSpan.FromSeconds(seconds)));
         var start = program.Time.GetTimestamp();
         var request = http.GetAsync(s_address);
         (await Assert.ThrowsAsync<TaskCanceledException>(() => request)).InnerException.ShouldBeOfType<TimeoutException>();
-        program.Time.GetElapsedTime(start).TotalSeconds.ShouldBe(2, tolerance: 0.1);
+        program.Time.GetElapsedTime(start).TotalSeconds.ShouldBe(seconds, tolerance: 0.1);
     }), Quick);
 
     [Theory]
