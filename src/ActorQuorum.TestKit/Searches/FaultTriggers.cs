@@ -28,6 +28,8 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
 
     public bool HasSeenCalls { get; private set; }
 
+    public bool IsAfterFaults => HasStarted && HasSeenCalls && !IsRecording;
+
     private bool CanBegin => cluster.Now < _faultsEnd;
 
     public void Start(IEnumerable<PlannedFault> plan)

@@ -5,6 +5,9 @@ internal interface IProgramObserver
 {
     CallSites Sites { get; }
 
+    /// <summary>Whether calls belong to the test's checks after a period of faults, where reading their stacks would be wasted.</summary>
+    bool IsAfterFaults { get; }
+
     /// <summary>Called before the request is sent. If this kills or pauses the program, the request is dropped or delayed.</summary>
     void OnCalling(string program, CallSite site);
 

@@ -142,12 +142,15 @@ internal sealed partial class ProgramStory(UserProcess process) : ILockObserver
         process.Host.Observer?.OnLockLost(process.Name);
     }
 
-    /// <summary>Returns the call's site, or null outside a search.</summary>
+    /// <summary>Returns the call's site, or null if no fault can be aimed at it.</summary>
     private CallSite? ReportCall(CallKind kind, string operation, string key, string text)
     {
         if (process.Host.Observer is not { } observer || process.Process.IsStopped) return null;
         process.IsService |= process.IsCompleted;
         process.Host.Statics?.Sample();
+
+        // A watch or a wait for a lock can last into the next period of faults.
+        if (observer.IsAfterFaults && kind is not (CallKind.Watch or CallKind.Lock)) return null;
         var site = observer.Sites.Find(kind, operation, FirstWord().Match(key).Value, text);
         if (site is not null) observer.OnCalling(process.Name, site);
         return site;
