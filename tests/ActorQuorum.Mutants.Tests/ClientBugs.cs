@@ -54,7 +54,7 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("short wait ends behind a candidate that is leaving", "FreeLocksAreTaken", 6,
             new(Locks + "Candidate.cs", "CreatedAt(all.Key, CreateRevision - 1)", "CreatedAt(all.Key, CreateRevision)")),
         Bug("client follows any cluster during an outage", "ClientsStayWithTheirCluster", 6,
-            new(Client + "Calls/HomeCluster.cs", " && home.HasLostMostAddresses(other, configured);", ";")),
+            new(Client + "Calls/HomeCluster.cs", "other.HasMostOf(addresses.Length) && home.IsLostMemberOf(other)", "own is null")),
         Bug("node accepts the calls for its twin", "ClientsStayWithTheirCluster", 11,
             new("src/ActorQuorum.Services/Calls/ClusterRequirement.cs", "wanted.Founding != core.Founding", "wanted.Founding == 0")),
     ];

@@ -8,9 +8,9 @@ namespace ActorQuorum.Client.Calls;
 /// The cluster that a client uses. It takes the results of surveys, and does no I/O. The sessions of one host, or of one command, share it.
 /// </summary>
 /// <remarks>
-/// A new client takes the result of <see cref="SeenCluster.Choose"/>. A running client takes that result only when its own cluster is gone,
-/// and the chosen cluster has taken over its addresses or was restored during the outage. The client waits before it switches, because a
-/// cluster that is restarting looks like one that is gone.
+/// A new client takes the result of <see cref="SeenCluster.Choose"/>. A running client stays while its cluster has a quorum. Otherwise it
+/// takes that result if its cluster has lost most of its addresses, or else a later restore. The client waits before it switches, because
+/// a cluster that is restarting looks like one that is gone.
 /// </remarks>
 #pragma warning disable CA1001 // The token source holds only memory.
 internal sealed class HomeCluster
@@ -36,10 +36,8 @@ internal sealed class HomeCluster
     private volatile SeenCluster? _current;
     private volatile string? _header;
     private volatile string[]? _configured;
-    private volatile bool _lacksQuorum;
     private long _trialSince;
     private long _missingSince;
-    private long _servedAt;
 
     public HomeCluster() => _stay = new(Task.CompletedTask, _ended.Token);
 
@@ -71,12 +69,8 @@ internal sealed class HomeCluster
     /// <summary>Checks the id in an answer. Earlier releases and etcd do not refuse the calls for another cluster.</summary>
     public bool IsStranger(ulong? clusterId) => clusterId > 0 && _current is { Mark.Id: > 0 } home && clusterId != home.Mark.Id;
 
-    /// <summary>Records an answer of the cluster. If <paramref name="hasQuorum"/> is set, the answer needed a leader.</summary>
-    public void OnAnswered(bool hasQuorum)
-    {
-        if (hasQuorum || !_lacksQuorum) Volatile.Write(ref _missingSince, 0);
-        if (hasQuorum) Volatile.Write(ref _servedAt, Scheduler.Time.GetTimestamp());
-    }
+    /// <summary>Ends an outage. Only a response that needed a quorum does so.</summary>
+    public void OnServed() => Volatile.Write(ref _missingSince, 0);
 
     public void OnOutage() => Interlocked.CompareExchange(ref _missingSince, Scheduler.Time.GetTimestamp(), 0);
 
@@ -105,24 +99,28 @@ internal sealed class HomeCluster
 
             var own = seen.Find(cluster => cluster.Mark.Fits(home.Mark));
             var other = chosen?.Mark.Fits(home.Mark) == false ? chosen : null;
+            if (own is { IsServing: true }) OnServed();
+            if (own is null or { IsServing: false }) OnOutage();
             if (_firstSeenAt.Count >= MaxRemembered) _firstSeenAt.Clear();
             foreach (var cluster in seen) _firstSeenAt.TryAdd(cluster.Mark, Scheduler.Time.GetTimestamp());
-            if (own is { IsServing: true }) OnAnswered(hasQuorum: true);
-            _lacksQuorum = own is { LacksQuorum: true };
             var trialSince = Interlocked.Exchange(ref _trialSince, 0);
 
             // A client that started during an outage may have found nothing but a member that lost its disk.
             if (other is not null && other.HasMostOf(addresses.Length) && home.IsLostMemberOf(other)) return other;
-            if (own is not null && (other is null || !own.LacksQuorum))
+            if (own is { LacksQuorum: false })
             {
-                Adopt(home.UpdateFrom(own, addresses));
-                Mismatch.Update(home, other);
+                Adopt(home.UpdateFrom(own, addresses), other);
                 return null;
             }
 
-            OnOutage();
-            if (other is null || GetRequiredOutage(home, other, configured) is not { } outage) return null;
-            if (GetElapsed(_missingSince) >= outage && GetElapsed(trialSince) >= s_trial) return other;
+            var isDisplaced = other is not null && home.HasLostMostAddresses(other, configured);
+            if ((isDisplaced ? other : home.FindRecovery(seen)) is not { } next) return null;
+
+            // A restore that ran before the outage began is a drill.
+            var hasRunBeside = _firstSeenAt[next.Mark] < Volatile.Read(ref _missingSince);
+            if (hasRunBeside && !isDisplaced) return null;
+            var outage = isDisplaced && !hasRunBeside ? s_trial : s_longOutage;
+            if (GetElapsed(_missingSince) >= outage && GetElapsed(trialSince) >= s_trial) return next;
             if (GetElapsed(_missingSince) >= outage - s_trial) _trialSince = trialSince == 0 ? Scheduler.Time.GetTimestamp() : trialSince;
             return null;
         }
@@ -137,8 +135,8 @@ internal sealed class HomeCluster
             _ = _ended.SignalAsync();
             _ended = new();
             _firstSeenAt.Clear();
-            Adopt(next);
-            Mismatch.Update(next, chosen: null);
+            Adopt(next, chosen: null);
+            OnServed();
             _stay = new(Task.Delay(s_settling, Scheduler.Time), _ended.Token);
         }
     }
@@ -159,18 +157,10 @@ internal sealed class HomeCluster
 
     private static TimeSpan GetElapsed(long since) => since == 0 ? TimeSpan.Zero : Scheduler.Time.GetElapsedTime(since);
 
-    /// <summary>Returns for how long the home cluster must be gone, or null if <paramref name="next"/> does not replace it.</summary>
-    private TimeSpan? GetRequiredOutage(SeenCluster home, SeenCluster next, string[] configured)
-    {
-        var hasRunBeside = Volatile.Read(ref _servedAt) >= _firstSeenAt[next.Mark];
-        if (next.HasTakenOver(home, configured)) return hasRunBeside ? s_longOutage : s_trial;
-        return next.IsRestoredAfter(home) && !hasRunBeside ? s_longOutage : null;
-    }
-
-    private void Adopt(SeenCluster cluster)
+    private void Adopt(SeenCluster cluster, SeenCluster? chosen)
     {
         _header = cluster.Mark.ToString();
         _current = cluster;
-        Volatile.Write(ref _missingSince, 0);
+        Mismatch.Update(cluster, chosen);
     }
 }

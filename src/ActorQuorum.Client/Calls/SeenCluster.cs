@@ -48,7 +48,7 @@ internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[]
 
     /// <summary>
     /// Returns the cluster for a new client: the one at the most <paramref name="addresses"/>, and among those the one with the most
-    /// members. If that cluster has no quorum, a cluster that was recovered from it takes its place. A tie returns null.
+    /// members. If that cluster has no quorum, a cluster that was restored later takes its place. A tie returns null.
     /// </summary>
     public static SeenCluster? Choose(List<SeenCluster> seen, string[] addresses)
     {
@@ -61,30 +61,30 @@ internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[]
 
     public bool HasMostOf(int addresses) => 2 * Addresses.Length > addresses;
 
-    public bool IsRestoredAfter(SeenCluster other) => IsRestored && Term > other.Term;
-
     /// <summary>
-    /// Returns the latest cluster that was recovered or restored on a member of this one. A restore drill under another name is not such a
-    /// cluster, and neither is a node that a solo has split off from a cluster with a quorum.
+    /// Returns the latest cluster that was recovered or restored after this one. A node that a solo has split off from a cluster with a
+    /// quorum does not count while this cluster responds.
     /// </summary>
-    public SeenCluster? FindRecovery(List<SeenCluster> seen) =>
-        seen.Where(other => other.IsRestoredAfter(this) && !SoloClusterId.Matches(other.Mark.Id) && other.Members.Intersect(Members).Any())
+    public SeenCluster? FindRecovery(List<SeenCluster> seen)
+    {
+        var others = seen.FindAll(other => !other.Mark.Fits(Mark));
+        var responds = others.Count < seen.Count;
+        return others.Where(other => other.IsRestored && other.Term > Term && !(responds && SoloClusterId.Matches(other.Mark.Id)))
             .MaxBy(other => other.Term);
+    }
 
     /// <summary>Whether this is a member of <paramref name="other"/> that lost its disk and bootstrapped alone.</summary>
     public bool IsLostMemberOf(SeenCluster other) =>
         !IsRestored && Members is [var only] && other.Members.Length > 1 && other.Members.Contains(only);
 
     /// <summary>
-    /// Whether this cluster responds at most of the addresses of <paramref name="old"/>, or at most of a list that replaced them. The
-    /// members count too, because a single stray node can be all that responds behind a load balancer.
+    /// Whether most of this cluster's addresses were removed from the settings, or now lead to <paramref name="other"/>. A much smaller
+    /// cluster takes no address, because a single stray node can be all that responds behind a load balancer.
     /// </summary>
-    public bool HasTakenOver(SeenCluster old, string[] configured)
+    public bool HasLostMostAddresses(SeenCluster other, string[] configured)
     {
-        string[] former = [.. old.Addresses.Intersect(configured)];
-        if (former.Length == 0) return HasMostOf(configured.Length);
-        return 2 * Addresses.Intersect(former).Count() > Math.Min(former.Length, old.Members.Length)
-            && 2 * Members.Length > old.Members.Length;
+        var taken = 2 * other.Members.Length > Members.Length ? other.Addresses : [];
+        return 2 * Addresses.Intersect(configured).Except(taken).Count() < Addresses.Length;
     }
 
     /// <summary>Takes a newer description of the same cluster, but keeps a complete mark and the addresses that are still in use.</summary>

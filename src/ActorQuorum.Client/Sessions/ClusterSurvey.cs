@@ -200,7 +200,8 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
 
         async Task<SeenCluster> CheckQuorumAsync(SeenCluster cluster)
         {
-            var mayBeReplaced = cluster.FindRecovery(seen) is not null || (home.IsUnlisted && seen.Count > 1);
+            var isHome = home.Current?.Mark.Fits(cluster.Mark) == true;
+            var mayBeReplaced = isHome ? seen.Count > 1 : cluster.FindRecovery(seen) is not null;
             return mayBeReplaced ? cluster with { IsServing = await IsServingAsync(cluster, timeout).AnyContext() } : cluster;
         }
     }

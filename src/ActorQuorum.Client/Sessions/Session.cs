@@ -93,7 +93,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
     public void OnClusterAnswered(Endpoint endpoint, bool hasQuorum)
     {
         Home.HasLogin = endpoint.Login is { IsInUse: true };
-        Home.OnAnswered(hasQuorum);
+        if (hasQuorum) Home.OnServed();
         _survey.OnAnswered();
         _endpoints.Follow();
     }

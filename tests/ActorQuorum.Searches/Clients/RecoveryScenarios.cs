@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Sessions;
+using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Tests.Searches;
 using Google.Protobuf;
@@ -27,7 +28,7 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, PlayedClient 
         client.Cluster.Term = random.Pick(1ul, RestoredTerm / 2);
         var scenarios = new RecoveryScenarios(random, seed, client);
         await random.Pick<Func<Task>>(
-            scenarios.StartAfterRecoveryAsync, scenarios.RunThroughRecoveryAsync, scenarios.StartBesideDrillAsync,
+            scenarios.StartAfterRecoveryAsync, scenarios.RunThroughRecoveryAsync, scenarios.RunThroughSplitOffAsync,
             scenarios.RunBesideSoloAsync, scenarios.NameOtherClusterAsync)();
     }
 
@@ -35,7 +36,7 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, PlayedClient 
     {
         LoseQuorum();
         StartSecond();
-        if (random.OneIn(3)) _second.Members = _old.Members;
+        _second.Members = random.Pick<ulong[]>([1], [9], _old.Members);
         if (random.OneIn(3)) _old.Founding = _second.Founding = 0;
         if (_nodes[^1].Condition != NodeCondition.Leaderless && random.OneIn(2))
         {
@@ -58,7 +59,7 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, PlayedClient 
         while (!writing.IsCompleted)
         {
             // A member without a leader still serves serializable reads.
-            client.Session.Home.OnAnswered(hasQuorum: false);
+            client.Session.OnClusterAnswered(client.Session.Endpoints[0], hasQuorum: false);
             await PassAsync(1);
         }
 
@@ -79,18 +80,22 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, PlayedClient 
         Require("writes to the predecessor", effects, _old.Effects);
     }
 
-    private async Task StartBesideDrillAsync()
+    /// <summary>No member of the old cluster responds, so nothing is left for the client but the node that a solo has split off.</summary>
+    private async Task RunThroughSplitOffAsync()
     {
-        _second.Members = [9];
-        LoseQuorum();
-        StartSecond();
-        await KeepWritingAsync(seconds: 30);
-        client.SetAll(NodeCondition.Healthy);
-        await RequireAsync("a drill attracts nobody during an outage", _old);
+        await RequireAsync("a client starts", _old);
+        client.SetAll(NodeCondition.Down);
+        await KeepWritingAsync(seconds: 1);
+        var splitOff = new PlayedCluster(SoloClusterId.From(7)) { Term = RestoredTerm, Members = [1] };
+        _nodes[0].Cluster = splitOff;
+        _nodes[0].Condition = NodeCondition.Healthy;
+        await KeepWritingAsync(seconds: 35);
+        await RequireAsync("a running client follows a solo that is all it can reach", splitOff);
     }
 
     private async Task RunBesideSoloAsync()
     {
+        _second.Members = random.Pick<ulong[]>([1], [9]);
         var isElecting = _nodes.Length == _old.Members.Length && random.OneIn(2);
         if (isElecting) client.SetAll(NodeCondition.Leaderless);
         StartSecond();
@@ -99,14 +104,14 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, PlayedClient 
         await PassAsync(61);
 
         // This write starts a survey, and no later request shows the client that its cluster still serves.
-        await RequireAsync("a solo attracts nobody from a cluster with a quorum", _old);
+        await RequireAsync("a drill or a solo attracts nobody from a cluster with a quorum", _old);
         await PassAsync(1);
         RequireWarning(false);
         LoseQuorum();
         StartSecond();
         await KeepWritingAsync(seconds: 30);
         client.SetAll(NodeCondition.Healthy);
-        await RequireAsync("an earlier solo attracts nobody during an outage", _old);
+        await RequireAsync("an earlier drill or solo attracts nobody during an outage", _old);
     }
 
     private async Task NameOtherClusterAsync()
