@@ -131,7 +131,7 @@ internal static class JoinRequest
     private static MemberInfo ToMemberInfo(Member member) => new(
         new MemberId(member.ID), member.Name, GetAddress(member.PeerURLs), GetAddress(member.ClientURLs)) { IsLearner = member.IsLearner };
 
-    private static string GetAddress(IEnumerable<string> urls) =>
+    public static string GetAddress(IEnumerable<string> urls) =>
         urls.Select(EndpointAddress.Parse).FirstOrDefault(address => address is not null) is { } found
             ? EndpointAddress.HostAndPort(found)
             : "";

@@ -3,6 +3,7 @@ using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Joining;
 
@@ -42,4 +43,7 @@ internal sealed record ServingCluster(string Address, MemberListResponse Answer)
     }
 
     public bool HasMember(MemberId id) => Answer.Members.Any(member => member.ID == id.Value);
+
+    public bool HasPeerAddress(string address) =>
+        Answer.Members.Any(member => HostAndPort.Matches(address, JoinRequest.GetAddress(member.PeerURLs)));
 }

@@ -11,8 +11,8 @@ namespace ActorQuorum.Joining;
 
 /// <summary>
 /// Keeps the old members of a recovered or restored cluster from forming a second quorum. The member's own log decides: a join
-/// address may belong to anyone by now, so a cluster there counts only if it contains one of the stored peers. Even then it may be a
-/// restore drill, so only a response at a peer's stored address leaves a <see cref="StopMarker"/>.
+/// address may belong to anyone by now, so a cluster there counts only if it has the ID or an address of a stored peer. Even then it may
+/// be a restore drill, so only a response at a peer's stored address, and with a peer's name, leaves a <see cref="StopMarker"/>.
 /// </summary>
 internal static class SuccessorCheck
 {
@@ -45,11 +45,12 @@ internal static class SuccessorCheck
         // The stored addresses come first, so a drill at a join address cannot hide a successor.
         if (clusters.FirstOrDefault(IsSuccessor) is not { } successor) return;
         var error = $"{options.Name} cannot join: its data directory {options.DataDirectory} belongs to cluster {identity.ClusterId:x}";
-        if (!addresses.Contains(successor.Address))
+        var hasPeerName = successor.Answer.Members.Any(member => peers.Any(peer => peer.Contact.Name == member.Name));
+        if (!hasPeerName || !addresses.Contains(successor.Address))
         {
             throw new DataDirectoryException(
-                $"{error}, but the join address {successor.Address} leads to cluster {successor.Id:x}, which was recovered or restored "
-                + "under the name of a peer. If that is a restore drill, stop it or remove its address from cluster.join, and start this "
+                $"{error}, but {successor.Address} leads to cluster {successor.Id:x}, which was recovered or restored under the name or "
+                + "at the address of a peer. If that is a restore drill, stop it or remove its address from cluster.join, and start this "
                 + "node again. If it has replaced this node's cluster, keep this node stopped, because both clusters could accept writes "
                 + "(see docs/reference/recovery.md).");
         }
@@ -59,10 +60,10 @@ internal static class SuccessorCheck
             + "and both clusters could accept writes. To join the new cluster, move the data directory away, run `aq member add` there, "
             + $"and start this node. To keep the old cluster instead, stop the new one and delete {marker.Path}."));
 
-        // Another cluster.id changes the member IDs. At a stored address that is still a restore, and elsewhere it is a drill.
+        // Another name or cluster.id changes the member IDs. At a stored address that is still a restore, and elsewhere it is a drill.
         bool IsSuccessor(ServingCluster cluster) =>
             cluster.IsRebuilt && !cluster.IsSplitOff && cluster.Term > state.LastTerm
-            && cluster.Answer.Members.Any(member => peers.Any(
-                peer => addresses.Contains(cluster.Address) ? peer.Contact.Name == member.Name : peer.Id.Value == member.ID));
+            && (addresses.Contains(cluster.Address)
+                || peers.Any(peer => cluster.HasMember(peer.Id) || cluster.HasPeerAddress(peer.Contact.PeerAddress)));
     }
 }

@@ -136,6 +136,39 @@ public sealed class OperatorSlipTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    public async Task A_restore_under_a_new_name_at_an_address_of_a_peer_stops_old_members_while_it_runs(bool keepsClientAddress)
+    {
+        var folder = Path.GetDirectoryName(N1.ConfigFile)!;
+        var (backup, config) = (Path.Combine(folder, "backup.snap"), Path.Combine(folder, "renamed.conf"));
+        await CliProcess.SucceedAsync("snapshot", "save", backup, "--endpoints", N1.ClientAddress);
+        foreach (var node in Cluster.Nodes) await node.KillAsync();
+        var free = FreePorts.Client(FreePorts.BasePort(), 1);
+        var (peer, client) = keepsClientAddress ? (free, N1.ClientAddress) : (N1.PeerAddress, free);
+        var data = Path.Combine(folder, "renamed");
+        await File.WriteAllTextAsync(config, $$"""
+            actorquorum {
+              node { name = renamed, data-dir = {{JsonValue.Create(data).ToJsonString()}} }
+              cluster.id = renamed
+              cluster.members.renamed { peer = "{{peer}}", client = "{{client}}" }
+            }
+            """);
+        await CliProcess.SucceedAsync("snapshot", "restore", backup, "-c", config);
+        await using var renamed = new RealNode
+        {
+            Name = "renamed", ClientAddress = client, PeerAddress = peer, ConfigFile = config, DataDirectory = data,
+        };
+        renamed.Start();
+        await renamed.WriteAsync("key", "new");
+
+        var start = await CliProcess.RunAsync(StartWithJoin(N2, renamed));
+
+        start.Errors.ShouldContain("n2 cannot join: its data directory");
+        Directory.GetFiles(N2.DataDirectory, "stopped-*").ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
     public async Task A_solo_without_a_quorum_is_a_recovery(bool isRunning)
     {
         await N2.KillAsync();
