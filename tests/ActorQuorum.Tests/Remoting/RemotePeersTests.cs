@@ -3,6 +3,8 @@ using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Tests.ActorSystems;
+using Akka.Actor;
+using Akka.Remote;
 
 namespace ActorQuorum.Tests.Remoting;
 
@@ -52,6 +54,26 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
         newer.Messages.Concat(older.Messages).OfType<Received>().Count().ShouldBe(2);
         await older.StopAsync();
         await Eventually.ShouldBeAsync(() => newer.Peers.GetSupportedLevel(older.Id) is null, "the level of a lost member is unknown");
+    }
+
+    [Fact]
+    [Trait("Length", "medium")]
+    public async Task Members_reconnect_after_Akka_has_quarantined_a_running_process()
+    {
+        var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2));
+        await one.ConnectAsync(two);
+
+        ((IRemoteActorRefProvider)((ExtendedActorSystem)one.System).Provider)
+            .Quarantine(((ExtendedActorSystem)two.System).Provider.DefaultAddress, AddressUidExtension.Uid(two.System));
+
+        await one.ShouldReceiveAsync(m => m is PeerLost, "the loss is reported");
+        await Eventually.ShouldBeAsync(() => Reaches(one, two) && Reaches(two, one), "heartbeats arrive in both directions");
+
+        static bool Reaches(TestMember from, TestMember to)
+        {
+            from.Peers.Send(from.Heartbeat(to));
+            return to.Messages.OfType<Received>().Any();
+        }
     }
 
     [Fact]
