@@ -70,6 +70,15 @@ public class MessageEncodingTests
         Encode(new Consensus(new AppendEntries(
             0, Header.From, Header.To, 3, Header.Incarnation, 4, 2, [new Entry(5, 3, EntryKind.Command, new byte[] { 0xAB })], 4)))
             .ShouldBe("AE 1003180420022804320908051003180122" + "01AB");
+        Encode(new Consensus(new Heartbeat(0, Header.From, Header.To, 3, Header.Incarnation, 0, 1) { Applied = new(9, 5) { Term = 2 } }))
+            .ShouldBe("HB 1003200150095805" + "6002");
+
+        // A confirmed copy does not set field 6, so that a release without field 7 counts its vote.
+        Encode(new Consensus(new RequestVoteReply(0, Header.From, Header.To, 3, Header.Incarnation, 3, true, false) { IsCopy = true }))
+            .ShouldEndWith(" 100318032001" + "3001");
+        Encode(new Consensus(
+            new RequestVoteReply(0, Header.From, Header.To, 3, Header.Incarnation, 3, true, false) { IsConfirmedCopy = true }))
+            .ShouldEndWith(" 100318032001" + "3801");
         Encode(new Forward(7, RequestKind.Query, new byte[] { 1, 2 }, TimeSpan.FromTicks(5))).ShouldBe("FW 080710011A0201022005");
         Encode(new ForwardReply(7, null, QuorumError.Refused, "no")).ShouldBe("FR 0807181322026E6F");
         Encode(new Ballot(new Goodbye(Header.From, Header.To, new VotingEpoch(new FormationId(1, 2), 3), true, 4)))

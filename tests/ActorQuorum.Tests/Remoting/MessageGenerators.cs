@@ -55,7 +55,8 @@ internal static class MessageGenerators
              from p in Gen.Elements(0, 1, 100)
              select new Heartbeat(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b)
              {
-                 Session = n, Founding = f, CommitTerm = n, KnownIncarnation = f, Priority = p, Applied = b == 0 ? null : new(n, b),
+                 Session = n, Founding = f, CommitTerm = n, KnownIncarnation = f, Priority = p,
+                 Applied = b == 0 ? null : new(n, b) { Term = a },
              }),
         Raft(from h in Head from a in Number from p in Flag from n in Number from t in Gen.Elements(Enum.GetValues<MemberTrouble>())
              from c in Gen.Elements<Candidacy?>(null, new(0, false, []), new(100, true, [Header.To, new(ulong.MaxValue)]))

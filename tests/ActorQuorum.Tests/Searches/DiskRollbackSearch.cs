@@ -71,6 +71,33 @@ public sealed class DiskRollbackSearch
         else ResetHaltedMembersAndConverge();
     }
 
+    [Fact]
+    public void A_member_that_gets_only_heartbeats_from_a_rolled_back_leader_waits_for_an_operator()
+    {
+        _cluster = new(3, seed: 1, Configure);
+        BuildHistory();
+        Write(20);
+        Supervise(seconds: 1);
+        var newest = _cluster.Nodes[0];
+        _cluster.Invariants.AllowForks();
+        _cluster.Isolate(newest);
+        foreach (var node in _cluster.Nodes.Skip(1)) Restore(node, moment: 0);
+        while (_cluster.Leader is not { } leader || leader == newest || leader.Term <= newest.Term) ForceElectionAmongOthers();
+        Write(1);
+
+        _cluster.Heal();
+        _cluster.Drop<TestKit.Events.AppendEntries>();
+        Supervise(seconds: 3);
+
+        _halted.Keys.ShouldBe([newest]);
+
+        void ForceElectionAmongOthers()
+        {
+            foreach (var node in _cluster.Nodes.Skip(1).Where(node => node.IsRunning)) _cluster.Crash(node);
+            Supervise(seconds: 4);
+        }
+    }
+
     /// <summary>Two logs can match by index and term if terms were used twice. A repair then saves the state that it replaces.</summary>
     private static bool IsSavedByRepair(SimulatedNode node, string key) =>
         node.Disk.List("data").Contains(ReplacedState.FileName)

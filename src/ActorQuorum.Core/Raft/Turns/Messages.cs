@@ -98,7 +98,11 @@ internal sealed record Heartbeat(
 }
 
 /// <summary>The revision of a member's state machine after an entry.</summary>
-internal sealed record RevisionMark(long Index, long Revision);
+internal sealed record RevisionMark(long Index, long Revision)
+{
+    /// <summary>The term of the entry; zero if not stated.</summary>
+    public long Term { get; init; }
+}
 
 /// <summary>Answers <see cref="Heartbeat"/>. It contains no log index, because it never waits for the disk.</summary>
 internal sealed record HeartbeatReply(

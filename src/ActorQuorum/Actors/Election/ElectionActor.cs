@@ -20,7 +20,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     private readonly IdentityLog _identity = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly RoleLog _roles = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly TroubleWatch _troubles = new(node);
-    private readonly HeartbeatMarks _marks = new(node);
+    private readonly HeartbeatMarks _marks = new(node, core);
     private readonly ClaimWatch _claims = new(context, node, core);
     private readonly ForkGuard _forks = new(node, core);
     private readonly LagWatch _lag = new(node);

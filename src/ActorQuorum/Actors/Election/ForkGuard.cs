@@ -28,6 +28,7 @@ internal sealed class ForkGuard(Replica node, RaftCore core)
                 break;
             case Received(Heartbeat beat) when IsAccepted(beat.Term, beat.Founding):
                 CheckLeader(beat.From, beat.Term, beat.CommitIndex, beat.CommitTerm);
+                if (beat.Applied is { } applied) CheckLeader(beat.From, beat.Term, applied.Index, applied.Term);
                 break;
             case SnapshotArrived(var from, var term, var snapshot) when IsAccepted(term, HardState.ComputeFingerprint(snapshot.Founding)):
                 CheckLeader(from, term, snapshot.Index, snapshot.Term);

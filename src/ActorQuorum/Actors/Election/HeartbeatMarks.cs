@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Turns;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
@@ -5,7 +6,7 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>Adds the leader's revision to its regular heartbeats. Those that confirm reads in between go without it.</summary>
-internal sealed class HeartbeatMarks(Replica node)
+internal sealed class HeartbeatMarks(Replica node, RaftCore core)
 {
     private readonly Dictionary<MemberId, TimeSpan> _dueAt = [];
 
@@ -14,6 +15,11 @@ internal sealed class HeartbeatMarks(Replica node)
         if (heartbeat.Round == Heartbeat.CommitNotice || now < _dueAt.GetValueOrDefault(heartbeat.To) || node.IsDivergent) return heartbeat;
         if (node.Store.Commands.SupportedLevel < FeatureLevel.Outcomes) return heartbeat;
         _dueAt[heartbeat.To] = now + (node.Options.Election.Heartbeat / 2);
-        return heartbeat with { Applied = node.Revisions.Newest };
+        var mark = node.Revisions.Newest;
+
+        // Until a follower has acknowledged an entry, only the term tells its ForkGuard that another revision comes from another log.
+        if (heartbeat.CommitIndex == 0 && mark is not null && mark.Index >= core.Log.BaseIndex && mark.Index <= core.Log.LastIndex)
+            mark = mark with { Term = core.Log.TermAt(mark.Index) };
+        return heartbeat with { Applied = mark };
     }
 }

@@ -22,6 +22,7 @@ internal static class ProgressEncoding
         SizeOf(heartbeat.Group) + SizeOf(heartbeat.Term) + SizeOf(heartbeat.CommitIndex) + SizeOf(heartbeat.Round)
         + SizeOf(heartbeat.Session) + FixedSizeOf(heartbeat.Founding) + SizeOf(heartbeat.CommitTerm)
         + FixedSizeOf(heartbeat.KnownIncarnation) + SizeOf(heartbeat.Applied?.Index ?? 0) + SizeOf(heartbeat.Applied?.Revision ?? 0)
+        + SizeOf(heartbeat.Applied?.Term ?? 0)
         + (heartbeat.Priority == Candidacy.DefaultPriority ? 0 : 1 + Varint.GetSize((uint)heartbeat.Priority));
 
     public static void Write(ref WireWriter writer, AppendEntriesReply reply)
@@ -52,6 +53,7 @@ internal static class ProgressEncoding
         else if (heartbeat.Priority != Candidacy.DefaultPriority) writer.Number(9, heartbeat.Priority);
         writer.Number(10, heartbeat.Applied?.Index ?? 0);
         writer.Number(11, heartbeat.Applied?.Revision ?? 0);
+        writer.Number(12, heartbeat.Applied?.Term ?? 0);
     }
 
     public static AppendEntriesReply ReadReply(in MessageHeader header, ReadOnlySpan<byte> body)
@@ -85,7 +87,7 @@ internal static class ProgressEncoding
 
     public static Heartbeat ReadHeartbeat(in MessageHeader header, ReadOnlySpan<byte> body)
     {
-        long term = 0, commitIndex = 0, round = 0, session = 0, commitTerm = 0, appliedIndex = 0, revision = 0;
+        long term = 0, commitIndex = 0, round = 0, session = 0, commitTerm = 0, appliedIndex = 0, revision = 0, appliedTerm = 0;
         ulong founding = 0, knownIncarnation = 0;
         int group = 0, priority = Candidacy.DefaultPriority;
         var reader = new WireReader(body);
@@ -104,6 +106,7 @@ internal static class ProgressEncoding
                 case 9 << 3: priority = ToPriority((uint)reader.Varint()); break;
                 case 10 << 3: appliedIndex = Number(reader.Varint()); break;
                 case 11 << 3: revision = Number(reader.Varint()); break;
+                case 12 << 3: appliedTerm = Number(reader.Varint()); break;
                 default: reader.Skip(); break;
             }
         }
@@ -112,7 +115,7 @@ internal static class ProgressEncoding
         return new(group, header.From, header.To, term, header.Incarnation, commitIndex, round)
         {
             Session = session, Founding = founding, CommitTerm = commitTerm, KnownIncarnation = knownIncarnation, Priority = priority,
-            Applied = revision == 0 ? null : new(appliedIndex, revision),
+            Applied = revision == 0 ? null : new(appliedIndex, revision) { Term = appliedTerm },
         };
     }
 
