@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Formats.Tests.Harness;
+using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
@@ -27,6 +28,15 @@ public sealed class ProjectionExampleTests
         var slot = (await admin.ReadAsync("view", default)).Single().Keys.Slot.Memory;
         await node.Store.PutAsync(slot, (byte[])[.. (await node.Store.GetAsync(slot))!.Value.Span, 7, 2]);
         (await admin.ReadAsync("view", default)).Select(stored => (stored.OffsetsIn, stored.CopyErasures)).ShouldBe([(7, 2)]);
+
+        // The defects, and one erased event with lease 9 and offset 300. Both are appended, because release 0.12 ignores further bytes.
+        byte[] known = [.. (await node.Store.GetAsync(slot))!.Value.Span];
+        await node.Store.PutAsync(slot, (byte[])[.. known, 2, 1, 9, 0xAC, 2]);
+        var noted = (await admin.ReadAsync("view", default)).Single();
+        (noted.Defects, noted.ErasedInBatches.Single()).ShouldBe((Defects.MissedErasedEvents, new(Lease: 9, Offset: 300)));
+        await noted.TryReplaceAsync(noted with { ErasedInBatches = [new(8, 301)] }, default);
+        (await node.Store.GetAsync(slot))!.Value.Span.ToArray().ShouldBe([.. known, 2, 1, 8, 0xAD, 2]);
+
         await node.Store.PutAsync("akka-projections/view/source", "actorquorum 7 3 -5");
         var folder = await ProjectionFolder.ReadAsync(node.Store, "akka-projections/view/", default);
         folder.Source.ShouldBe(new("actorquorum", RaftId: 7, Order: 3) { FormerRaftId = -5 });

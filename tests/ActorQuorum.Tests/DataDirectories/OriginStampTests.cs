@@ -43,6 +43,7 @@ public sealed class OriginStampTests : IDisposable
         original.Close(process: 1);
         File.WriteAllText(original.Path, backup);
         for (var start = 0; start < 2; start++) new OriginStamp(_folder.FullName, incarnation: 1).IsCopyConfirmed.ShouldBeFalse();
+        File.ReadAllText(Path.Combine(_folder.FullName, "copied")).ShouldBe("0000000000000001 ", "later releases read this file");
 
         File.Delete(original.Path);
         var next = new OriginStamp(_folder.FullName, incarnation);
