@@ -6,14 +6,13 @@ namespace ActorQuorum.Scheduling;
 /// <remarks>
 /// A queued probe cannot tell, because it waits in both. Nor can the number of completed items alone, because the runtime keeps injecting
 /// threads into a hung pool, and each completes a few items before it blocks too, so only the work of an established thread counts, which
-/// shows in any of three ways:
+/// shows in either of two ways:
 /// <list type="bullet">
 /// <item>Items complete although no thread was injected recently.</item>
 /// <item>
 /// A thread that has run an earlier timer callback runs another. This covers a busy pool that keeps growing, because the runtime gives a
 /// due timer to the next free thread, ahead of the global queue.
 /// </item>
-/// <item>No item completes, but the blocking calls of most threads keep returning (<see cref="PoolWakeups"/>).</item>
 /// </list>
 /// </remarks>
 internal static class PoolProgress
@@ -31,7 +30,6 @@ internal static class PoolProgress
     private static long s_requestedAt;
     private static long s_injectedAt;
     private static long? s_progressAt;
-    private static (PoolWakeups Wakeups, long SampledAt)? s_stall;
 
     [ThreadStatic]
     private static long? t_firstProbeAt;
@@ -63,13 +61,8 @@ internal static class PoolProgress
             var sample = (Completed: ThreadPool.CompletedWorkItemCount, Threads: ThreadPool.ThreadCount);
             if (s_lastSample is not { } last || sample.Threads > last.Threads) s_injectedAt = Stopwatch.GetTimestamp();
             else if (sample.Completed > last.Completed) OnCompleted(s_injectedAt);
-            SampleWakeups();
             s_lastSample = Stopwatch.GetElapsedTime(s_requestedAt) < s_samplingTime ? sample : null;
-            if (s_lastSample is null)
-            {
-                s_stall = null;
-                return;
-            }
+            if (s_lastSample is null) return;
 
             // Of several due timers, only the one that was started last bypasses the queue.
             s_probe.Change(Timeout.Infinite, Timeout.Infinite);
@@ -78,18 +71,8 @@ internal static class PoolProgress
         }
     }
 
-    /// <summary>This reads a file for each thread, so it runs only after the pool has completed no item for a while.</summary>
-    private static void SampleWakeups()
-    {
-        var (wakeups, sampledAt) = s_stall ??= (new(), Stopwatch.GetTimestamp());
-        if (Stopwatch.GetElapsedTime(sampledAt) < s_establishedAfter) return;
-        var wokeAt = wakeups.Sample();
-        if (wokeAt > s_progressAt.GetValueOrDefault()) s_progressAt = wokeAt;
-        s_stall = (wakeups, Stopwatch.GetTimestamp());
-    }
-
     private static void OnCompleted(long threadSeenAt)
     {
-        if (Stopwatch.GetElapsedTime(threadSeenAt) > s_establishedAfter) (s_progressAt, s_stall) = (Stopwatch.GetTimestamp(), null);
+        if (Stopwatch.GetElapsedTime(threadSeenAt) > s_establishedAfter) s_progressAt = Stopwatch.GetTimestamp();
     }
 }
