@@ -9,6 +9,9 @@ namespace ActorQuorum.Tests.IndexFiles;
 /// <summary>Simulated members repair damaged index files with ranges of keys from each other.</summary>
 public sealed class IndexRepairTests
 {
+    /// <summary>Corrupts two distant key ranges under one span of a large delete, which can only be repaired together.</summary>
+    private const int TwoRangesUnderOneRemovalSeed = 1070000;
+
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 5)];
 
     [Fact]
@@ -72,6 +75,7 @@ public sealed class IndexRepairTests
     [Theory]
     [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]
+    [InlineData(TwoRangesUnderOneRemovalSeed)]
     [Trait("Length", "long")]
     public void Several_damaged_places_of_one_member_are_repaired_without_a_snapshot(int seed)
     {

@@ -124,7 +124,7 @@ internal sealed class RangeRepair : IDisposable
             {
                 if (keys is { } lost)
                 {
-                    if (all is { } earlier && !Touch(earlier, lost)) continue;
+                    if (all is { } earlier && !Touch(earlier, lost) && !IsReadToCutRemoval(earlier, file, lost)) continue;
                     all = all?.Union(lost) ?? lost;
                 }
 
@@ -138,6 +138,15 @@ internal sealed class RangeRepair : IDisposable
 
         static KeyRange Widen(KeyRange keys) => keys.To is null ? keys : keys with { To = KeyRange.After(keys.To) };
     }
+
+    /// <summary>
+    /// Cutting keys out of a span of a <see cref="Removal"/> recounts the rest of that span in the layers below. Two corrupt ranges under
+    /// one span must therefore be repaired together, because the repair of each range would fail to read the other.
+    /// </summary>
+    private bool IsReadToCutRemoval(KeyRange cut, KeyFile file, KeyRange lost) => Inputs
+        .TakeWhile(layer => layer is not FileRun run || !run.Files.Contains(file))
+        .OfType<Removal>().SelectMany(removal => removal.Spans)
+        .Any(span => span.Keys.Overlaps(cut) && span.Keys.Overlaps(lost));
 
     private ILayer Repair(ILayer layer, RunSet below)
     {
