@@ -26,7 +26,7 @@ internal sealed record Search(string Kind, string Name, string Property, string 
     private static readonly SearchContext s_hosts = new(HostSearchTests.RunSeed, HostSearchTests.Options);
 
     /// <summary>This kind turns on events of the runtime, which would add to the allocations that other searches count.</summary>
-    private const string LoneKind = "indexbuffers";
+    private const string LoneKind = "index-buffers";
 
     /// <summary>Ends a run that would never end. A search takes seconds, but CI gives it a low priority.</summary>
     private static readonly TimeSpan s_maxTime = TimeSpan.FromMinutes(30);
@@ -36,7 +36,9 @@ internal sealed record Search(string Kind, string Name, string Property, string 
     /// <summary>Seeds that have found a bug of the product.</summary>
     private static readonly (string Kind, ulong Seed)[] s_pastFailures =
     [
-        ("exports", 9000), ("exports", 9006), ("exports", 9019), ("heldwrites", 9001), ("lives", 31006), ("lives", 31030), ("lives", 31051),
+        ("journal-export-consistency", 9000), ("journal-export-consistency", 9006), ("journal-export-consistency", 9019),
+        ("journal-write-interleavings", 9001),
+        ("journal-lifecycle-model", 31006), ("journal-lifecycle-model", 31030), ("journal-lifecycle-model", 31051),
         ("clusters", 2256124),
     ];
 
@@ -66,15 +68,14 @@ internal sealed record Search(string Kind, string Name, string Property, string 
         Create("decisions", 4, () => new ProjectionControlTests().Random_decisions_leave_the_view_that_they_promise),
         new("constant", 4, "Broadcast election has at most one leader",
             seed => new VotingSimulationRun(new() { Seed = seed }).Execute()),
-        Create("access", 4, () => new AccessSearch().Only_permitted_requests_are_served),
-        Create("logins", 12, () => new OutdatedUsersTests().A_member_without_a_leader_revives_no_access),
-        Create("revocations", 2, () => new LoggedRevocationTests().A_replaying_node_allows_only_what_every_later_state_allows),
-        Create("commands", 16, () => new CommandSearch().Members_agree_and_each_command_does_what_it_says),
-        Create("damage", 4, () => new DamageSearch().Damage_is_never_taken_for_data),
+        Create("access-control-model", 4, () => new AccessControlTests().Only_permitted_requests_are_served),
+        Create("leaderless-access", 12, () => new OutdatedUsersTests().A_member_without_a_leader_revives_no_access),
+        Create("replayed-revocations", 2,
+            () => new LoggedRevocationTests().A_replaying_node_allows_only_what_every_later_state_allows),
+        Create("command-model", 16, () => new CommandModelTests().Members_agree_and_each_command_does_what_it_says),
+        Create("file-corruption", 4, () => new CorruptionTests().Corruption_is_never_taken_for_data),
         Create("disks", 40, () => new DiskRollbackSearch().A_rollback_heals_or_waits_for_an_operator),
-        CreateAsync("journal", 48, () => new JournalSearch().The_journal_equals_its_model),
-        CreateAsync("losses", 6, () => new JournalLossSearch().Lost_keys_and_wrong_files_give_no_wrong_state),
-        Create("restores", 8, () => new JournalRestoreSearch().A_restore_loses_only_what_its_backup_lacks),
+        CreateAsync("journal-model", 48, () => new JournalModelTests().The_journal_equals_its_model),
         .. from type in typeof(Search).Assembly.GetTypes()
            from method in type.GetMethods()
            from kind in method.GetCustomAttributes<SearchKindAttribute>()

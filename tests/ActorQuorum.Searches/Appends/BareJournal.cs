@@ -53,7 +53,7 @@ internal sealed class BareJournal
         return found;
     }
 
-    /// <summary>Returns null if the value is missing or damaged.</summary>
+    /// <summary>Returns null if the value is missing or corrupt.</summary>
     public T? Read<T>(ByteString key, Func<KeyValue, T> decode)
         where T : class
     {

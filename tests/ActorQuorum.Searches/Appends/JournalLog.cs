@@ -10,8 +10,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Searches.Appends;
 
 /// <summary>
-/// Draws a short life of a journal: its steps in any order, among restores, jumps of the clock, the requests of old plugins, and puts
-/// that damage its values.
+/// Generates a short log of journal commands in any order, mixed with restores, clock jumps, the requests of old plugins, and puts that
+/// corrupt the journal's values.
 /// </summary>
 internal sealed class JournalLog
 {
@@ -33,11 +33,11 @@ internal sealed class JournalLog
     private Caller Sender => _journal.Store.View.Auth.Users.GetValueOrDefault("ann")?.ToCaller() ?? default;
 
     /// <summary>Returns each command with the feature level at its time.</summary>
-    public IEnumerable<(int Level, ReadOnlyMemory<byte> Command)> Draw(int firstLevel, int lastLevel)
+    public IEnumerable<(int Level, ReadOnlyMemory<byte> Command)> Generate(int firstLevel, int lastLevel)
     {
         var store = _journal.Store;
         store.RaiseLevel(1, firstLevel);
-        foreach (var command in DrawCommands())
+        foreach (var command in GenerateCommands())
         {
             if (store.Commands.GetLevel(command) <= store.Level) store.Apply(1, command);
             yield return (store.Level, command);
@@ -45,7 +45,7 @@ internal sealed class JournalLog
         }
     }
 
-    private IEnumerable<ReadOnlyMemory<byte>> DrawCommands()
+    private IEnumerable<ReadOnlyMemory<byte>> GenerateCommands()
     {
         if (_random.OneIn(12))
         {
@@ -53,26 +53,26 @@ internal sealed class JournalLog
             yield return Drive.Auth($"role grant x a d {_random.Next(3)}");
         }
 
-        if (!_random.OneIn(3)) yield return Stamp(CommandKind.MapJournal, _steps.DrawJoin().Written);
-        foreach (var (kind, request) in _random.OneIn(4) ? _steps.DrawGrowth() : []) yield return Stamp(kind, request.Written);
-        if (_random.OneIn(2)) yield return DrawPlainWrite();
+        if (!_random.OneIn(3)) yield return Stamp(CommandKind.MapJournal, _steps.PickJoin().Written);
+        foreach (var (kind, request) in _random.OneIn(4) ? _steps.PickGrowth() : []) yield return Stamp(kind, request.Written);
+        if (_random.OneIn(2)) yield return PickPlainWrite();
         for (var left = _random.Pick(10, 30, 80); left > 0; left--)
         {
             if (_random.OneIn(50)) _steps.RaftId++;
             yield return _random.Next(20) switch
             {
-                < 3 when _hasDamage => DrawDamage(),
-                3 or 4 => DrawPlainWrite(),
-                5 or 6 => DrawRead(),
-                7 => DrawTxn(),
-                _ => DrawStep(),
+                < 3 when _hasDamage => PickDamage(),
+                3 or 4 => PickPlainWrite(),
+                5 or 6 => PickRead(),
+                7 => PickTxn(),
+                _ => PickStep(),
             };
         }
     }
 
-    private ReadOnlyMemory<byte> DrawStep()
+    private ReadOnlyMemory<byte> PickStep()
     {
-        var (kind, request) = _steps.Draw();
+        var (kind, request) = _steps.Generate();
         if (_random.OneIn(30)) request.Number(0);
         return Stamp(kind, _random.OneIn(20) ? _random.Garble(request.Written) : request.Written);
     }
@@ -88,9 +88,9 @@ internal sealed class JournalLog
     }
 
     /// <summary>These are the traces of snapshots, finished erasures, copied heads, and the transactions of old releases.</summary>
-    private ReadOnlyMemory<byte> DrawPlainWrite()
+    private ReadOnlyMemory<byte> PickPlainWrite()
     {
-        var id = KeyName.Of(_steps.DrawId());
+        var id = KeyName.Of(_steps.PickId());
         return _random.Next(11) switch
         {
             < 2 or 6 => BareJournal.Put(Keys.Snapshot(id, _random.Pick(1, 100)), []),
@@ -101,10 +101,10 @@ internal sealed class JournalLog
         };
     }
 
-    private ReadOnlyMemory<byte> DrawDamage()
+    private ReadOnlyMemory<byte> PickDamage()
     {
         var stored = _journal.List(Keys.Key(_random.Pick('a', 'a', 'e', 'h', 'h', 'n', 'v', 'w', 'x')));
-        if (stored.Count == 0) return DrawOddValue();
+        if (stored.Count == 0) return PickOddValue();
         var entry = _random.Pick(stored);
         var value = entry.Value.ToByteArray();
         return BareJournal.Put(entry.Key, _random.Next(7) switch
@@ -117,7 +117,7 @@ internal sealed class JournalLog
         });
     }
 
-    private ReadOnlyMemory<byte> DrawOddValue()
+    private ReadOnlyMemory<byte> PickOddValue()
     {
         var eras = Enumerable.Range(1, 255 + _random.Next(3)).Select(number => new OffsetEra(1024 + number, number, number, false));
         var last = _random.Pick(-1, Epoch.GetOffsetBefore(int.MaxValue - _random.Next(5)));
@@ -128,13 +128,13 @@ internal sealed class JournalLog
             1 => BareJournal.Put(Keys.LastWrite, new PackedWriter().Number(last).Number(0).Written),
             2 => BareJournal.Put(Keys.Share, share.Encode()),
             3 => BareJournal.Put(Txns.Bytes(_random.Pick("akka-persistence//x", "akka-persistence/x", "some-persistence/j/x")), []),
-            _ => DrawStep(),
+            _ => PickStep(),
         };
     }
 
-    private ByteString DrawKey()
+    private ByteString PickKey()
     {
-        var id = KeyName.Of(_steps.DrawId());
+        var id = KeyName.Of(_steps.PickId());
         return _random.Next(4) switch
         {
             0 => Txns.Bytes(_random.Pick("a", "akka-persistence/j/", "akka-persistence//w", "akka-persistence/w", "some-persistence/j/w")),
@@ -143,18 +143,18 @@ internal sealed class JournalLog
         };
     }
 
-    private ReadOnlyMemory<byte> DrawRead()
+    private ReadOnlyMemory<byte> PickRead()
     {
-        var key = DrawKey();
+        var key = PickKey();
         var token = _journal.Read(Keys.Share, stored => JournalShare.Decode(default, stored.Value.Span))?.Token ?? ShareGuard.ToToken(1);
         var end = _random.Pick<byte[]>([], [.. key, 0], [.. key, 1], [.. key, 0, 0]);
         var revision = _random.Pick(0, 0, 0, -1, token, token - 1);
         return Command.Encode(CommandKind.Range, new RangeRequest { Key = key, RangeEnd = ByteString.CopyFrom(end), Revision = revision });
     }
 
-    private ReadOnlyMemory<byte> DrawTxn()
+    private ReadOnlyMemory<byte> PickTxn()
     {
-        var txn = Txns.Txn(_random.Few(3, () => new Compare { Key = DrawKey() }), [_random.OneIn(4) ? Txns.Delete("b") : Txns.Put("b")]);
+        var txn = Txns.Txn(_random.Few(3, () => new Compare { Key = PickKey() }), [_random.OneIn(4) ? Txns.Delete("b") : Txns.Put("b")]);
         return Command.Encode(CommandKind.Txn, txn, Sender);
     }
 }

@@ -5,7 +5,7 @@ using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches.Appends;
 
-/// <summary>Draws the requests of a journal. Each field either fits the stored state, or is a near miss.</summary>
+/// <summary>Generates the requests of a journal. Each field either fits the stored state, or is a near miss.</summary>
 internal sealed class JournalSteps(Random random, BareJournal journal)
 {
     private static readonly string[] s_ids = ["a", "b", "g", "h", new('x', 70)];
@@ -35,16 +35,16 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
         return maps;
     }
 
-    public string DrawId() => random.OneIn(5) ? random.Pick(s_ids) : _busyId;
+    public string PickId() => random.OneIn(5) ? random.Pick(s_ids) : _busyId;
 
-    public PackedWriter DrawJoin()
+    public PackedWriter PickJoin()
     {
         var owner = Maps[random.OneIn(3) ? ^1 : _known].GetOwner(Slices.Of(KeyName.Of(_busyId)));
         return new MapChange(BareJournal.Keys, MapStep.Join, 1 + owner, Maps[_known]).Encode();
     }
 
     /// <summary>The map moves on after a settlement, so the cluster can own slices that are not settled.</summary>
-    public IEnumerable<(CommandKind Kind, PackedWriter Request)> DrawGrowth()
+    public IEnumerable<(CommandKind Kind, PackedWriter Request)> PickGrowth()
     {
         if (Share is not { } share) yield break;
         yield return Wrap(new Settlement(share.Version, RaftId));
@@ -53,28 +53,28 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
         yield return (CommandKind.MapJournal, new MapChange(BareJournal.Keys, MapStep.Update, share.Id, Maps[^1]).Encode());
     }
 
-    public (CommandKind Kind, PackedWriter Request) Draw() => random.Next(Share is { } share && share.RaftId != RaftId ? 60 : 36) switch
+    public (CommandKind Kind, PackedWriter Request) Generate() => random.Next(Share is { } share && share.RaftId != RaftId ? 60 : 36) switch
     {
-        < 11 => (CommandKind.Append, DrawAppend()),
-        < 13 => (CommandKind.DeleteEvents, DrawBatch(KeyName.Of(DrawId())).Encode()),
-        13 => (CommandKind.TrimEvents, DrawTrim(KeyName.Of(DrawId())).Encode()),
-        14 when random.OneIn(2) => (CommandKind.NoteDelete, new DeleteNote(DrawKeys(), KeyName.Of(DrawId()), 1, 2).Encode()),
-        14 => (CommandKind.PurgeJournal, new JournalPurge(DrawKeys(), random.Next(-1, 2)).Encode()),
-        < 32 => Wrap(DrawStep(DrawId())),
-        32 or > 50 => Wrap(new Separation(Near(Share?.Id ?? 1, 4), random.Next(1, 4), DrawMap())),
-        _ => (CommandKind.MapJournal, new MapChange(DrawKeys(), (MapStep)random.Next(6), Near(Share?.Id ?? 1, 5), DrawMap()).Encode()),
+        < 11 => (CommandKind.Append, PickAppend()),
+        < 13 => (CommandKind.DeleteEvents, PickBatch(KeyName.Of(PickId())).Encode()),
+        13 => (CommandKind.TrimEvents, PickTrim(KeyName.Of(PickId())).Encode()),
+        14 when random.OneIn(2) => (CommandKind.NoteDelete, new DeleteNote(PickKeys(), KeyName.Of(PickId()), 1, 2).Encode()),
+        14 => (CommandKind.PurgeJournal, new JournalPurge(PickKeys(), random.Next(-1, 2)).Encode()),
+        < 32 => Wrap(PickStep(PickId())),
+        32 or > 50 => Wrap(new Separation(Near(Share?.Id ?? 1, 4), random.Next(1, 4), PickMap())),
+        _ => (CommandKind.MapJournal, new MapChange(PickKeys(), (MapStep)random.Next(6), Near(Share?.Id ?? 1, 5), PickMap()).Encode()),
     };
 
     private (CommandKind, PackedWriter) Wrap(IJournalStep step) =>
-        (CommandKind.ChangeJournal, new JournalChange(DrawKeys(), Near(Share?.Id ?? 0, 30), step).Encode());
+        (CommandKind.ChangeJournal, new JournalChange(PickKeys(), Near(Share?.Id ?? 0, 30), step).Encode());
 
     private long Near(long number, int oneIn = 8) => random.OneIn(oneIn) ? number + random.Pick(-1, 1) : number;
 
-    private PersistenceKeys DrawKeys() => random.OneIn(25) ? new(random.Pick("", "j/", "k.-_9", new('k', 65))) : BareJournal.Keys;
+    private PersistenceKeys PickKeys() => random.OneIn(25) ? new(random.Pick("", "j/", "k.-_9", new('k', 65))) : BareJournal.Keys;
 
     private IdRecord ReadRecord(KeyName id) => journal.Read(BareJournal.Keys.Head(id), IdRecord.Decode) ?? IdRecord.None;
 
-    private JournalMap DrawMap()
+    private JournalMap PickMap()
     {
         _known = (int)Math.Clamp(Near((Share?.Version - 1) ?? _known, 2), 0, Maps.Count - 1);
         var map = Maps[_known];
@@ -86,7 +86,7 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
         };
     }
 
-    private IJournalStep DrawStep(string name)
+    private IJournalStep PickStep(string name)
     {
         var id = KeyName.Of(name);
         var stored = ReadRecord(id);
@@ -94,29 +94,29 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
         {
             0 => new IdErasure(id, random.OneIn(2)),
             1 or 2 => new Settlement(Near(Share?.Version ?? 1, 3), Near(RaftId, 3)),
-            < 11 => new IdArrival(name, id, DrawRecord(), IsImport: random.OneIn(4)),
+            < 11 => new IdArrival(name, id, PickRecord(), IsImport: random.OneIn(4)),
             < 16 => new IdRelease(id, Near(stored.CreatedAt))
             {
                 UnneededAt = Near(stored.DeletedTo, 2), HasNoEarlierEvents = random.OneIn(2), EmptiedClusters = random.Next(4),
             },
-            _ => new IdDelete(id, Near(stored.CreatedAt), random.OneIn(6) ? IdDelete.Erasing : DrawEnd(stored))
+            _ => new IdDelete(id, Near(stored.CreatedAt), random.OneIn(6) ? IdDelete.Erasing : PickEnd(stored))
             {
                 Writer = random.Next(3), IsForOwner = random.OneIn(2), NeedsSnapshot = random.OneIn(2), ChecksSnapshot = random.OneIn(3),
-                Batch = random.OneIn(3) ? DrawBatch(id) : null, Trim = random.OneIn(4) ? DrawTrim(id) : null,
+                Batch = random.OneIn(3) ? PickBatch(id) : null, Trim = random.OneIn(4) ? PickTrim(id) : null,
             },
         };
     }
 
-    private long DrawEnd(IdRecord stored) => Near(random.Pick(stored.Head, stored.DeletedTo), 3);
+    private long PickEnd(IdRecord stored) => Near(random.Pick(stored.Head, stored.DeletedTo), 3);
 
-    private IdRecord DrawRecord() => new(random.Next(3), random.Next(3))
+    private IdRecord PickRecord() => new(random.Next(3), random.Next(3))
     {
         IsErasing = random.OneIn(15), DeletedTo = random.Pick(0, 0, 1, 2), DeletedWriter = random.Next(3), NeedsSnapshot = random.OneIn(2),
         IsSnapshotBeside = random.OneIn(2), ImportedTo = random.Pick(0, 0, 3), SnapshotClusters = random.Pick(0, 0, 1, 2),
         Earlier = random.OneIn(3) ? null : new(random.OneIn(10) ? random.Pick(-2, -1, 63, 64) : 0, random.Next(3), 1, 2),
     };
 
-    private DeletedEntry DrawEntry(KeyName id)
+    private DeletedEntry PickEntry(KeyName id)
     {
         var records = journal.Scan(BareJournal.Keys.Records(id, 0));
         if (records.Count == 0) return new(default, 0, Near(1), 1);
@@ -126,17 +126,17 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
         return new(tag, epoch, Near(record.CreateRevision), Near(PersistenceKeys.GetSequenceNr(record.Key)));
     }
 
-    private DeleteBatch DrawBatch(KeyName id) => new(DrawKeys(), id, random.OneIn(150)
-        ? [.. Enumerable.Repeat(DrawEntry(id), 4096 + random.Next(2))]
-        : [.. random.Few(3, () => DrawEntry(id))]);
+    private DeleteBatch PickBatch(KeyName id) => new(PickKeys(), id, random.OneIn(150)
+        ? [.. Enumerable.Repeat(PickEntry(id), 4096 + random.Next(2))]
+        : [.. random.Few(3, () => PickEntry(id))]);
 
-    private RecordTrim DrawTrim(KeyName id)
+    private RecordTrim PickTrim(KeyName id)
     {
-        var last = DrawEntry(id).LastSequenceNr;
-        return new(DrawKeys(), id, last, last - random.Pick(0, 1, 1, 2, 3));
+        var last = PickEntry(id).LastSequenceNr;
+        return new(PickKeys(), id, last, last - random.Pick(0, 1, 1, 2, 3));
     }
 
-    private PackedWriter DrawAppend()
+    private PackedWriter PickAppend()
     {
         var level = random.OneIn(4) ? random.Next(FeatureLevel.Appends, FeatureLevel.IdRecords + 1) : journal.Store.Level;
         var shareId = random.OneIn(20) ? random.Pick<long?>(null, 1) : Share?.Id;
@@ -144,11 +144,11 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
 
         // The sharing is added to the flags, so -4 removes the flag of a strict append.
         var sharing = (Sharing)(random.OneIn(25) ? random.Pick(-4, 3) : random.Next(3));
-        var request = AppendBatch.Begin(DrawKeys(), count, 256, sharing, level, shareId);
+        var request = AppendBatch.Begin(PickKeys(), count, 256, sharing, level, shareId);
         Dictionary<string, IdRecord> heads = [];
         for (var i = 0; i < count; i++)
         {
-            var id = count > 3 ? $"{i}" : DrawId();
+            var id = count > 3 ? $"{i}" : PickId();
             var head = heads.GetValueOrDefault(id) ?? ReadRecord(KeyName.Of(id));
             var isOdd = random.OneIn(6 * count);
             var known = isOdd ? random.Next(-3, 2) : head == IdRecord.None ? random.Pick(0, random.Next(3)) : Near(head.Head);

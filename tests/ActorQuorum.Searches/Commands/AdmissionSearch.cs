@@ -33,7 +33,7 @@ internal sealed class AdmissionSearch(Random random)
     private void ApplyLog()
     {
         var store = new KeyValueStore().Load();
-        foreach (var (index, command) in new OddLog(random).Draw())
+        foreach (var (index, command) in new OddLog(random).Generate())
         {
             if (store.Commands.GetLevel(command) > store.Level || ProcessFields.Is(command.Span)) continue;
             var view = store.View;

@@ -1,19 +1,19 @@
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Searches.Lives;
+using ActorQuorum.Tests.Journals.Fakes;
 using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches.Histories;
 
-/// <summary>The usual steps in the life of one id, and all states that it has had. Only a snapshot's events are deleted.</summary>
+/// <summary>The usual steps in the incarnation of one ID, and all states that it has had. Only a snapshot's events are deleted.</summary>
 internal sealed class IdHistory(Random random, int level)
 {
     private int _serial;
 
-    public JournalSite Site { get; } = new(random, level);
+    public FakeJournal Site { get; } = new(random, level);
 
     public string Id { get; } = $"id-{random.Next()}";
 
-    /// <summary>Each change of the id adds an item, even if the state stays the same.</summary>
+    /// <summary>Each change of the ID adds an item, even if the state stays the same.</summary>
     public List<int[]> States { get; } = [[]];
 
     public int[] State => States[^1];
@@ -28,11 +28,11 @@ internal sealed class IdHistory(Random random, int level)
     public bool LeavesRecords { get; } = random.OneIn(3);
 
     /// <summary>Adds the steps to an error.</summary>
-    public async Task RunAsync(Func<Task> search)
+    public async Task RunAsync(Func<Task> test)
     {
         try
         {
-            await search();
+            await test();
         }
         catch (Exception e)
         {
@@ -110,7 +110,7 @@ internal sealed class IdHistory(Random random, int level)
         States.Add([]);
     }
 
-    /// <summary>The next life often has the same length, so only its writer tells it from the erased one.</summary>
+    /// <summary>The next incarnation often has the same length, so only its writer tells it from the erased one.</summary>
     public async Task BeginAgainAsync()
     {
         var length = Math.Max(1, State.Length + random.Pick(-1, 0, 0, 1));
@@ -120,13 +120,13 @@ internal sealed class IdHistory(Random random, int level)
 
     public Task SettleAsync() => Site.Connect().SettleAsync();
 
-    public void RequireTrue(int[] state, int since = 0) =>
+    public void RequirePastState(int[] state, int since = 0) =>
         States.Skip(since).Select(next => string.Join(' ', next)).ShouldContain(string.Join(' ', state));
 
     /// <summary>Returns the state that a file gives in another journal, or null if the import or the recovery fails.</summary>
     public async Task<int[]?> ReadFileAsync(List<ExportItem> file)
     {
-        var copy = new JournalSite(random);
+        var copy = new FakeJournal(random);
         try
         {
             await copy.Connect().ImportAsync(file);

@@ -4,14 +4,14 @@ using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform;
-using ActorQuorum.Searches.Lives;
 using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Tests.Journals.Fakes;
 using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches.Histories;
 
-/// <summary>Stores the keys of a new id directly. So a search can begin in a state that only a rare history would leave.</summary>
-internal sealed class PlantedId(JournalSite site, Random random)
+/// <summary>Stores the keys of a new ID directly. So a test can begin in a state that only a rare history would leave.</summary>
+internal sealed class PlantedId(FakeJournal site, Random random)
 {
     /// <summary>The clusters that have owned all slices, oldest first.</summary>
     public static string[] Chain { get; } = ["first", "c1", "c2"];
@@ -28,9 +28,9 @@ internal sealed class PlantedId(JournalSite site, Random random)
     public static int[] Between(int first, int last) => [.. Enumerable.Range(first, Math.Max(0, last - first + 1))];
 
     /// <summary>The moves do not settle, because they come before the upgrade.</summary>
-    public static async Task<JournalSite> CreateChainAsync(Random random, params PersistenceKeys[] keys)
+    public static async Task<FakeJournal> CreateChainAsync(Random random, params PersistenceKeys[] keys)
     {
-        var site = new JournalSite(random, FeatureLevel.JournalClusters) { Keys = keys };
+        var site = new FakeJournal(random, FeatureLevel.JournalClusters) { Keys = keys };
         foreach (var router in site.Connect().Routers)
         {
             foreach (var (former, next) in Chain.Zip(Chain.Skip(1)))

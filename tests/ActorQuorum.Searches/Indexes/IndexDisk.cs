@@ -9,7 +9,6 @@ using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.Searches;
-using ActorQuorum.Tests.StateMachine;
 using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Searches.Indexes;
@@ -23,7 +22,7 @@ internal sealed class IndexDisk
     public IndexDisk(Random random, int level, bool hasCache = true)
     {
         _random = random;
-        Rig = new(new()
+        Node = new(new()
         {
             BatchBytes = random.Pick(1000, 50_000),
             FileBytes = random.Pick(16_000, 60_000, 1_000_000),
@@ -33,19 +32,19 @@ internal sealed class IndexDisk
         });
         var empty = new KeyValueStore();
         empty.RaiseLevel(1, level);
-        Install(Rig.Store, StateStream.Of(empty));
+        Install(Node.Store, StateStream.Of(empty));
     }
 
-    public ValueRig Rig { get; }
+    public ValueRig Node { get; }
 
-    public KeyIndexRoot Index => Rig.Store.View.Index;
+    public KeyIndexRoot Index => Node.Store.View.Index;
 
-    /// <summary>Old views do not pin value files, so those must stay while the search reads one.</summary>
+    /// <summary>Old views do not pin value files, so those must stay while the test reads one.</summary>
     public bool KeepsValueFiles { get; set; }
 
-    private ValueFiles Files => Rig.Values.Files;
+    private ValueFiles Files => Node.Values.Files;
 
-    private MergePlanner Planner => new(Index, Rig.Values) { IsBounded = Rig.Store.Level >= FeatureLevel.BoundedSteps };
+    private MergePlanner Planner => new(Index, Node.Values) { IsBounded = Node.Store.Level >= FeatureLevel.BoundedSteps };
 
     public static void Install(KeyValueStore store, StateStream state)
     {
@@ -57,18 +56,18 @@ internal sealed class IndexDisk
     }
 
     /// <summary>A snapshot does not replace one of the same entry.</summary>
-    public void AddEntry() => Rig.Apply(LeaseRequests.Revoke(999));
+    public void AddEntry() => Node.Apply(LeaseRequests.Revoke(999));
 
     public SnapshotFile Flush()
     {
         AddEntry();
-        Rig.Store.Files.SealIndex();
+        Node.Store.Files.SealIndex();
         var keepsRemovals = Index.Older.HasRemovals && Planner.IsBounded && Files.GetFreeBytes() > int.MaxValue;
-        var snapshot = Rig.TakeSnapshot();
-        Rig.Publish();
+        var snapshot = Node.TakeSnapshot();
+        Node.Publish();
         if (keepsRemovals) Index.Older.HasRemovals.ShouldBeTrue("a snapshot must need no room for the tombstones of a large delete");
         (Index.UnwrittenBytes, Index.WaitingBytes, Index.Older.MemoryBytes, Index.TreeBytes.Sum).ShouldBe((0, 0, 0, 0));
-        var unused = Files.Indexes.Where(file => !Rig.Snapshots.RefersTo(file.Number) && file.State != ValueFileState.Open);
+        var unused = Files.Indexes.Where(file => !Node.Snapshots.RefersTo(file.Number) && file.State != ValueFileState.Open);
         var retired = Files.All.Where(file => file.State == ValueFileState.Retired && !KeepsValueFiles);
         foreach (var file in unused.Concat(retired).Where(file => !file.HasReaders).ToList()) Files.Delete(file);
         return snapshot;
@@ -79,10 +78,10 @@ internal sealed class IndexDisk
         Flush();
         var before = Describe();
         _running = null;
-        Rig.Restart();
+        Node.Restart();
         Describe().ShouldBe(before);
 
-        object Describe() => (Index.Sizes, Index.MeasuredAt, Rig.Store.Level, string.Join(' ', Planner.Unfinished));
+        object Describe() => (Index.Sizes, Index.MeasuredAt, Node.Store.Level, string.Join(' ', Planner.Unfinished));
     }
 
     /// <summary>Merges for a while, sometimes on a disk that is almost full.</summary>
@@ -107,7 +106,7 @@ internal sealed class IndexDisk
     {
         StopMerge();
         Flush();
-        Rig.Values.Writer.Seal();
+        Node.Values.Writer.Seal();
         var emptied = Files.All.ToHashSet();
         var isFinal = false;
         for (var steps = 0; !isFinal || Planner.Unfinished.Any(); steps++)
@@ -133,29 +132,29 @@ internal sealed class IndexDisk
     public void CheckNothingLeaks()
     {
         StopMerge();
-        Rig.Values.New.WriteAll();
-        Rig.Values.Writer.Seal();
+        Node.Values.New.WriteAll();
+        Node.Values.Writer.Seal();
         var listed = Flush().References!.Files;
         Files.ListDirectory().Order().ShouldBe(listed.Order());
         Files.All.Concat(Files.Indexes).Count(file => file.HasReaders || file.State != ValueFileState.Sealed).ShouldBe(0);
         Files.All.Concat(Files.Indexes).Count(file => file.Writing is not null).ShouldBe(0);
-        (Rig.Values.UpkeepMemoryBytes, Rig.Memory.TakenBytes).ShouldBe((0, 0));
+        (Node.Values.UpkeepMemoryBytes, Node.Memory.TakenBytes).ShouldBe((0, 0));
         Index.Older.FindDamaged().ShouldBeNull();
-        Rig.Disk.HasUnflushedBytes(ValueRig.ValueDirectory).ShouldBeFalse();
+        Node.Disk.HasUnflushedBytes(ValueRig.ValueDirectory).ShouldBeFalse("all files must be flushed");
         foreach (var file in Index.Older.Files)
-            file.Summary.SizeBytes.ShouldBeLessThan((2 * Rig.Values.IndexFileBytes) + (12 * file.Summary.LargestBlockBytes));
+            file.Summary.SizeBytes.ShouldBeLessThan((2 * Node.Values.IndexFileBytes) + (12 * file.Summary.LargestBlockBytes));
     }
 
     private void Begin(MergeChoice choice, Func<ValueFile, bool> isEmptied)
     {
-        var mover = new ValueMover(Rig.Values) { Emptied = Files.All.Where(isEmptied).Select(file => file.Number).ToHashSet() };
-        _running = (new(Rig.Values, Index.Older, choice, Index.Horizon) { IsBounded = Planner.IsBounded, Values = mover }, mover);
+        var mover = new ValueMover(Node.Values) { Emptied = Files.All.Where(isEmptied).Select(file => file.Number).ToHashSet() };
+        _running = (new(Node.Values, Index.Older, choice, Index.Horizon) { IsBounded = Planner.IsBounded, Values = mover }, mover);
     }
 
     private void AdvanceOnFullDisk()
     {
-        var capacityBytes = Rig.Disk.CapacityBytes;
-        Rig.Disk.CapacityBytes = Rig.Disk.UsedBytes + _random.Next(5000);
+        var capacityBytes = Node.Disk.CapacityBytes;
+        Node.Disk.CapacityBytes = Node.Disk.UsedBytes + _random.Next(5000);
         try
         {
             Advance(100_000);
@@ -166,7 +165,7 @@ internal sealed class IndexDisk
             StopMerge();
         }
 
-        Rig.Disk.CapacityBytes = capacityBytes;
+        Node.Disk.CapacityBytes = capacityBytes;
     }
 
     private void Advance(int budgetBytes)
@@ -186,9 +185,9 @@ internal sealed class IndexDisk
         foreach (var run in outputs.OfType<FileRun>())
             run.Files.Select(file => KeyModel.ToText(file.Summary.LowKey)).ShouldBeInOrder(SortDirection.Ascending, StringComparer.Ordinal);
         var notices = 0;
-        Rig.Store.Files.IndexChanges.Add(step, () => notices++);
-        Rig.Publish();
-        Rig.Publish();
+        Node.Store.Files.IndexChanges.Add(step, () => notices++);
+        Node.Publish();
+        Node.Publish();
         (notices, step.IsDisposed).ShouldBe((1, true));
         mover.OnPublished();
         Files.All.Count(file => file.State == ValueFileState.Open && file.Writing is null).ShouldBe(0);

@@ -20,10 +20,10 @@ internal sealed class ModelReads(Random random, KeyModel model)
         List<T> wanted = [.. expected];
         if (found.SequenceEqual(wanted)) return;
         var at = found.TakeWhile((item, i) => Equals(item, wanted.ElementAtOrDefault(i))).Count();
-        Assert.Fail($"{what}: item {at} is\n{found.ElementAtOrDefault(at)}\ninstead of\n{wanted.ElementAtOrDefault(at)}");
+        Assert.Fail($"{what}: item {at}\nexpected: {wanted.ElementAtOrDefault(at)}\nactual:   {found.ElementAtOrDefault(at)}");
     }
 
-    public ModelRange DrawRange()
+    public ModelRange PickRange()
     {
         if (model.Keys.Count == 0) return ModelRange.All;
         var first = random.Next(model.Keys.Count);
@@ -40,8 +40,8 @@ internal sealed class ModelReads(Random random, KeyModel model)
         index.Live.ShouldBe(live.Count);
         RequireSame(Scan(index, ModelRange.All, IKeyReader.Newest), live, "all keys");
         foreach (var lease in index.Leases.All) CheckLease(index, lease, live.FindAll(key => key.Lease == lease.Id));
-        for (var i = 0; i < 3; i++) CheckNewest(index, DrawRange(), revision);
-        CheckPast(index, DrawRange(), random.Pick(oldest, random.NextInt64(oldest, revision + 1)), revision);
+        for (var i = 0; i < 3; i++) CheckNewest(index, PickRange(), revision);
+        CheckPast(index, PickRange(), random.Pick(oldest, random.NextInt64(oldest, revision + 1)), revision);
         for (var i = 0; i < Math.Min(20, model.Keys.Count); i++)
         {
             var versions = random.Pick(model.Keys.AsReadOnly());
@@ -60,7 +60,7 @@ internal sealed class ModelReads(Random random, KeyModel model)
 
     public void CheckWatch(KeyValueStore store, long compacted)
     {
-        var range = DrawRange();
+        var range = PickRange();
         var after = random.NextInt64(Math.Max(1, compacted), model.Revision + 1);
         using var watch = store.Watches.Open(new(range.Interval), after + 1, static () => { });
         List<KeyVersion> changes = [];
@@ -108,7 +108,7 @@ internal sealed class ModelReads(Random random, KeyModel model)
     private void CheckLease(KeyIndexRoot index, Lease lease, List<ModelVersion> keys)
     {
         lease.KeyCount.ShouldBe(keys.Count);
-        var rest = DrawRange() with { End = "\0" };
+        var rest = PickRange() with { End = "\0" };
         var from = KeyModel.ToBytes(rest.From);
         var expected = keys.FindAll(key => rest.Has(key.Key));
         RequireSame(index.GetLeaseKeys(lease, from).Select(ModelVersion.Of), expected, "a lease");

@@ -16,14 +16,14 @@ internal sealed class Workload
     private static readonly long[] s_leases = [-3, 7];
 
     private readonly Random _random;
-    private readonly ValueRig _rig;
+    private readonly ValueRig _node;
     private readonly string[] _prefixes;
     private readonly int _width;
 
-    public Workload(Random random, ValueRig rig, bool hasHugeKeys = false)
+    public Workload(Random random, ValueRig node, bool hasHugeKeys = false)
     {
         _random = random;
-        _rig = rig;
+        _node = node;
         var length = hasHugeKeys ? random.Pick(16_370, 70_000) : random.Pick(1, 1, 1, 126, 510, 600);
         _prefixes = ["a", "akka-persistence/", new(random.Pick('k', '\u00ff'), length)];
         _width = hasHugeKeys ? 6 : length > 1 ? random.Pick(8, 40) : random.Pick(8, 100, 500);
@@ -43,17 +43,17 @@ internal sealed class Workload
     public void PutStretch()
     {
         var prefix = _random.Pick(_prefixes);
-        var lease = DrawLease();
+        var lease = PickLease();
         var stride = _random.Pick(1, 1, 2, 11);
         var numbers = Enumerable.Range(_random.Next(_width / 2), _random.Next(1, _width)).Where((_, at) => at % stride == 0);
-        var puts = numbers.Select(number => DrawPut($"{prefix}{number:000}", lease));
+        var puts = numbers.Select(number => PickPut($"{prefix}{number:000}", lease));
         foreach (var part in puts.Chunk(_random.Pick(20, 128))) Transact(part);
     }
 
     public void Compact()
     {
         var revision = _random.Pick(Model.Revision, _random.NextInt64(Math.Max(1, Horizon.All), Model.Revision + 1));
-        if (_random.OneIn(2) && _rig.Store.Level >= FeatureLevel.Appends)
+        if (_random.OneIn(2) && _node.Store.Level >= FeatureLevel.Appends)
         {
             Apply(Command.Encode(CommandKind.CompactJournals, new CompactionRequest { Revision = revision }));
             Horizon = Horizon with { Journals = Math.Max(Horizon.Journals, revision) };
@@ -70,16 +70,16 @@ internal sealed class Workload
     {
         Transact([Txns.Delete("\0", "\0")]);
         Transact([Txns.Put("last")]);
-        _rig.Compact();
+        _node.Compact();
         Horizon = Horizon with { All = Model.Revision };
     }
 
     /// <summary>Leaves no version of the highest keys, or of any key. Older feature levels must keep the last tombstones.</summary>
     public void Erase()
     {
-        Transact([Txns.Delete(_random.OneIn(2) ? "\0" : DrawKey(), "\0")]);
-        if (Horizon.All < Model.Revision) _rig.Compact();
-        if (_rig.Store.Level >= _rig.Store.Commands.GetLevel(CommandKind.CompactPast, default))
+        Transact([Txns.Delete(_random.OneIn(2) ? "\0" : PickKey(), "\0")]);
+        if (Horizon.All < Model.Revision) _node.Compact();
+        if (_node.Store.Level >= _node.Store.Commands.GetLevel(CommandKind.CompactPast, default))
         {
             Apply(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = Model.Revision }));
             Model.AddEmptyRevision();
@@ -88,36 +88,36 @@ internal sealed class Workload
         Horizon = Horizon with { All = Model.Revision };
     }
 
-    public void Check(ValueRig rig)
+    public void Check(ValueRig node)
     {
-        rig.Publish();
-        var index = rig.Store.View.Index;
+        node.Publish();
+        var index = node.Store.View.Index;
         Reads.Check(index, Horizon.Highest, Model.Revision);
-        Reads.CheckWatch(rig.Store, Horizon.Highest);
-        index.Older.Found.MaxBytes.ShouldBeLessThanOrEqualTo(rig.Values.Options.CacheBytes / 8);
+        Reads.CheckWatch(node.Store, Horizon.Highest);
+        index.Older.Found.MaxBytes.ShouldBeLessThanOrEqualTo(node.Values.Options.CacheBytes / 8);
         index.Sizes.LatestDiskBytes.ShouldBe(SumLargeValues(Model.List(ModelRange.All)));
-        if (rig.Store.Level < FeatureLevel.Appends) return;
+        if (node.Store.Level < FeatureLevel.Appends) return;
         var lastChange = Model.Keys.Max(key => key[0].IsJournal ? key[0].Revision : 0);
         (index.Journals.Compacted, index.Journals.LastChange).ShouldBe((Horizon.Journals, lastChange));
     }
 
     public long SumLargeValues(IEnumerable<ModelVersion> versions) =>
-        versions.Select(version => (long)version.Value.Length).Where(length => length > _rig.Values.Options.InlineBytes).Sum();
+        versions.Select(version => (long)version.Value.Length).Where(length => length > _node.Values.Options.InlineBytes).Sum();
 
-    private string DrawKey() => $"{_random.Pick(_prefixes)}{_random.Next(_width):000}";
+    private string PickKey() => $"{_random.Pick(_prefixes)}{_random.Next(_width):000}";
 
-    private long DrawLease() => _random.OneIn(2) ? 0 : _random.Pick(s_leases);
+    private long PickLease() => _random.OneIn(2) ? 0 : _random.Pick(s_leases);
 
-    private RequestOp DrawPut(string key, long lease) =>
+    private RequestOp PickPut(string key, long lease) =>
         Txns.Put(key, ValueRig.Text($"{_random.Next()}", _random.Pick(0, 5, 5, 5, 64, 65, 300)), lease: lease);
 
     private void Overwrite()
     {
-        var key = DrawKey();
+        var key = PickKey();
         for (var left = key.Length > 1000 ? 3 : _random.Pick(1, 5, 30, 160); left > 0; left--)
         {
             if (_random.OneIn(8)) Transact([Txns.Delete(key)]);
-            var put = DrawPut(key, DrawLease()).RequestPut;
+            var put = PickPut(key, PickLease()).RequestPut;
             Apply(Command.Encode(CommandKind.Put, put));
             Model.Put(key, put.Value.ToStringUtf8(), put.Lease, Model.Revision + 1);
         }
@@ -125,8 +125,8 @@ internal sealed class Workload
 
     private void Mix() => Transact(_random.Few(6, () =>
     {
-        var range = Reads.DrawRange();
-        return _random.OneIn(3) ? DrawPut(DrawKey(), DrawLease()) : Txns.Delete(range.From, _random.OneIn(5) ? "\0" : range.End);
+        var range = Reads.PickRange();
+        return _random.OneIn(3) ? PickPut(PickKey(), PickLease()) : Txns.Delete(range.From, _random.OneIn(5) ? "\0" : range.End);
     }));
 
     private void Revoke()
@@ -139,7 +139,7 @@ internal sealed class Workload
 
     private void Transact(RequestOp[] operations)
     {
-        var result = _rig.Apply(Command.Encode(CommandKind.Txn, Txns.Do(operations))).ShouldNotBeNull();
+        var result = _node.Apply(Command.Encode(CommandKind.Txn, Txns.Do(operations))).ShouldNotBeNull();
         if (result.Error is not null)
         {
             result.Error.ShouldContain("duplicate key");
@@ -159,5 +159,5 @@ internal sealed class Workload
         result.Revision.ShouldBe(Model.Revision);
     }
 
-    private void Apply(ReadOnlyMemory<byte> command) => _rig.Apply(command).ShouldNotBeNull().Error.ShouldBeNull();
+    private void Apply(ReadOnlyMemory<byte> command) => _node.Apply(command).ShouldNotBeNull().Error.ShouldBeNull();
 }

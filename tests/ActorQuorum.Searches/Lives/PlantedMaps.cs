@@ -1,4 +1,5 @@
 using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Tests.Journals.Fakes;
 
 namespace ActorQuorum.Searches.Lives;
 
@@ -15,7 +16,7 @@ internal static class PlantedMaps
         return JournalMap.Create(clusters[0]).WithClusters(clusters).SkipVersions(version - 1);
     }
 
-    public static void Plant(this LevelCluster cluster, string name, JournalMap map, bool isRestored = false)
+    public static void Plant(this FakeJournalCluster cluster, string name, JournalMap map, bool isRestored = false)
     {
         var raftId = (long)cluster.RaftId + (isRestored ? 100 : 0);
         cluster.Put(Keys.Share, JournalShare.Create(map, map.Clusters[map.Find(name)].Id, raftId).Encode());

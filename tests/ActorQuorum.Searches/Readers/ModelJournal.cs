@@ -107,7 +107,7 @@ internal sealed class ModelJournal
     {
         var view = await _writer.RequireAllAsync(default);
         var owner = view.Parts.IndexOf(view.GetOwner(KeyName.Of(id)));
-        var backup = Clusters[owner].Rig.Restore(++_restores);
+        var backup = Clusters[owner].Node.Restore(++_restores);
 
         // The fixture's clock stands still, but a real restore takes time, so that its offsets follow the lost ones.
         backup.Now += TimeSpan.FromMinutes(1);

@@ -13,7 +13,7 @@ internal sealed record FleetMember(ProjectionProcess Process, int Workers, Cance
     public ProjectionStatus Status => Process.Status;
 }
 
-/// <summary>The processes of one projection, and the view that they must make. It has a key for each event.</summary>
+/// <summary>The processes of one projection, and the read model that they must make. It has a key for each event.</summary>
 internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJournal journal, string viewPrefix = "view/")
 {
     public const string Name = "p";
@@ -53,7 +53,7 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
         Members.Add(new(process, workers, stop, process.RunAsync(stop.Token, default)));
         process.Status.Problem.ShouldNotBeNull();
         await process.Begun.WaitAsync(TimeSpan.FromSeconds(10), Scheduler.Time);
-        if (journal.Clusters[0].Rig.KnowsRecords) (await Admin.ListNamesAsync(default)).ShouldBe([Name]);
+        if (journal.Clusters[0].Node.KnowsRecords) (await Admin.ListNamesAsync(default)).ShouldBe([Name]);
     }
 
     public async Task LeaveAsync(params List<FleetMember> leaving)

@@ -3,14 +3,14 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Searches.Readers;
 
-/// <summary>Runs a search as a program beside one simulated node.</summary>
+/// <summary>Runs a test as a program beside one simulated node.</summary>
 internal static class VirtualTime
 {
-    public static void Simulate(ulong seed, Func<ProgramContext, Task> search)
+    public static void Simulate(ulong seed, Func<ProgramContext, Task> test)
     {
         var cluster = new SimulatedCluster(1, seed);
         cluster.RunUntilLeader();
-        cluster.StartProgram("readers").Run(search, withinSeconds: 3000);
+        cluster.StartProgram("readers").Run(test, withinSeconds: 3000);
     }
 
     public static Task PassAsync(double seconds, CancellationToken stop = default) =>

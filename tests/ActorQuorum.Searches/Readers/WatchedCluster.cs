@@ -14,7 +14,7 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _compacted;
 
-    public JournalRig Rig { get; private set; } = new() { ClusterId = id };
+    public JournalRig Node { get; private set; } = new() { ClusterId = id };
 
     public bool IsCutOff { get; private set; }
 
@@ -35,13 +35,13 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
 
     public void Replace(JournalRig restored)
     {
-        Rig = restored;
+        Node = restored;
         Compact();
     }
 
     public void Compact()
     {
-        _compacted = Rig.Disk.Store.Revision;
+        _compacted = Node.Disk.Store.Revision;
         _history.Clear();
         Wake();
     }
@@ -61,7 +61,7 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
     private void Publish(long revision)
     {
         List<StoreChange> changes = [];
-        using var scan = Rig.Disk.Store.Index.Scan(journal.All);
+        using var scan = Node.Disk.Store.Index.Scan(journal.All);
         while (scan.MoveNext())
         {
             var put = scan.Current.Newest;
@@ -75,14 +75,14 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
 
     private sealed class Gateway(WatchedCluster cluster, bool isReader) : IStoreGateway
     {
-        public ulong ClusterId => cluster.Rig.ClusterId;
+        public ulong ClusterId => cluster.Node.ClusterId;
 
         public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
         {
             await cluster.ArriveAsync(isReader, cancellationToken);
-            var before = cluster.Rig.Disk.Store.Revision;
-            var result = await cluster.Rig.ProposeAsync(command, cancellationToken);
-            if (cluster.Rig.Disk.Store.Revision > before) cluster.Publish(cluster.Rig.Disk.Store.Revision);
+            var before = cluster.Node.Disk.Store.Revision;
+            var result = await cluster.Node.ProposeAsync(command, cancellationToken);
+            if (cluster.Node.Disk.Store.Revision > before) cluster.Publish(cluster.Node.Disk.Store.Revision);
             return result;
         }
 
@@ -90,7 +90,7 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
             ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
         {
             await cluster.ArriveAsync(isReader, cancellationToken);
-            return await cluster.Rig.QueryAsync(query, consistency, cancellationToken);
+            return await cluster.Node.QueryAsync(query, consistency, cancellationToken);
         }
 
         public async IAsyncEnumerable<StoreChanges> WatchAsync(

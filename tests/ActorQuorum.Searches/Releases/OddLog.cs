@@ -17,8 +17,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Searches.Releases;
 
 /// <summary>
-/// Draws all kinds of commands on a few keys, with any caller and envelope, and with fields that no careful client sends. So the rare
-/// refusals meet each other, and their order matters.
+/// Generates all kinds of commands on a few keys, with any caller and envelope, and with fields that no careful client sends. So the rare
+/// rejections meet each other, and their order matters.
 /// </summary>
 /// <param name="random">The source of all choices.</param>
 /// <param name="separatesBatches">Whether batches have sessions of their own. Releases up to 0.11.0 rely on that.</param>
@@ -29,14 +29,14 @@ internal sealed class OddLog(Random random, bool separatesBatches = false)
 
     private long Index => _log.Count + 2;
 
-    public List<(long Index, ReadOnlyMemory<byte> Command)> Draw()
+    public List<(long Index, ReadOnlyMemory<byte> Command)> Generate()
     {
         foreach (var command in Drive.EnableAuth()) Add(command);
         while (_log.Count < 3000)
         {
             if (random.OneIn(30)) Add(Drive.Auth(random.Pick("enable", "disable", "user password ann")));
             if (_log.Count % 20 == 0) ClearAlarms();
-            Add(random.OneIn(12) ? _log[^random.Next(1, 6)].Command : Wrap(random.OneIn(3) ? DrawRare() : DrawRequest()));
+            Add(random.OneIn(12) ? _log[^random.Next(1, 6)].Command : Wrap(random.OneIn(3) ? PickRare() : PickRequest()));
         }
 
         ClearAlarms();
@@ -69,69 +69,69 @@ internal sealed class OddLog(Random random, bool separatesBatches = false)
         return WriteEnvelope.AddNumber(command.Span, write with { IsFromNode = write.Session < 2 ^ random.OneIn(10) });
     }
 
-    private Caller DrawCaller() =>
+    private Caller PickCaller() =>
         random.OneIn(8) ? random.Pick(default, new Caller(CallerKind.User, "ann", 1))
         : random.OneIn(2) ? Caller.Process
         : _store.View.Auth.Users["ann"].ToCaller();
 
-    private string DrawKey() => random.OneIn(30) ? random.Pick("", "akka-persistence/") : random.Pick("a", "b", "b1", "c", "c1", "e");
+    private string PickKey() => random.OneIn(30) ? random.Pick("", "akka-persistence/") : random.Pick("a", "b", "b1", "c", "c1", "e");
 
-    private string DrawEnd() => random.Pick("", "", "", "c", "d", Txns.ToTheEnd);
+    private string PickEnd() => random.Pick("", "", "", "c", "d", Txns.ToTheEnd);
 
-    private long DrawRevision(int oneIn = 1) =>
+    private long PickRevision(int oneIn = 1) =>
         random.OneIn(oneIn) ? random.Pick(-2, _store.Compacted, _store.Revision + random.Next(-1, 2), _store.Revision - random.Next(9)) : 0;
 
-    private ReadOnlyMemory<byte> DrawRequest()
+    private ReadOnlyMemory<byte> PickRequest()
     {
-        var operation = DrawOperation(depth: 3);
-        if (operation.RequestTxn is null || random.OneIn(4)) return Drive.Encode(operation, DrawCaller());
+        var operation = PickOperation(depth: 3);
+        if (operation.RequestTxn is null || random.OneIn(4)) return Drive.Encode(operation, PickCaller());
         var bytes = operation.RequestTxn.ToByteArray();
-        return Command.Encode(CommandKind.Txn, random.OneIn(8) ? random.Garble(bytes) : bytes, DrawCaller());
+        return Command.Encode(CommandKind.Txn, random.OneIn(8) ? random.Garble(bytes) : bytes, PickCaller());
     }
 
-    private RequestOp DrawOperation(int depth) => random.Next(4 + depth) switch
+    private RequestOp PickOperation(int depth) => random.Next(4 + depth) switch
     {
-        0 => DrawRange(),
-        1 => Txns.Delete(DrawKey(), DrawEnd(), random.OneIn(3)),
-        2 or 3 => DrawPut(),
-        _ => Txns.Nested(random.Few(2, DrawCompare), DrawBranch(depth - 1), DrawBranch(depth - 1)),
+        0 => PickRange(),
+        1 => Txns.Delete(PickKey(), PickEnd(), random.OneIn(3)),
+        2 or 3 => PickPut(),
+        _ => Txns.Nested(random.Few(2, PickCompare), PickBranch(depth - 1), PickBranch(depth - 1)),
     };
 
-    private RequestOp[] DrawBranch(int depth) => random.OneIn(100)
-        ? [.. Enumerable.Repeat(random.Pick(Txns.Get("a"), Txns.Nested()), random.Next(125, 132)), DrawOperation(0)]
-        : random.Few(random.Pick(1, 3), () => random.OneIn(100) ? new() : DrawOperation(depth));
+    private RequestOp[] PickBranch(int depth) => random.OneIn(100)
+        ? [.. Enumerable.Repeat(random.Pick(Txns.Get("a"), Txns.Nested()), random.Next(125, 132)), PickOperation(0)]
+        : random.Few(random.Pick(1, 3), () => random.OneIn(100) ? new() : PickOperation(depth));
 
-    private RequestOp DrawPut()
+    private RequestOp PickPut()
     {
         var value = random.OneIn(50) ? new string('v', 1100) : random.Pick("", "", "x", "y");
-        var put = Txns.Put(DrawKey(), value, random.OneIn(5), random.OneIn(4) ? random.Next(3) : 0);
+        var put = Txns.Put(PickKey(), value, random.OneIn(5), random.OneIn(4) ? random.Next(3) : 0);
         put.RequestPut.IgnoreValue = random.OneIn(12);
         put.RequestPut.IgnoreLease = random.OneIn(12);
         return put;
     }
 
-    private RequestOp DrawRange()
+    private RequestOp PickRange()
     {
-        var get = Txns.Get(DrawKey(), DrawEnd(), DrawRevision(3));
+        var get = Txns.Get(PickKey(), PickEnd(), PickRevision(3));
         var range = get.RequestRange;
         range.Limit = random.Next(-1, 3);
         range.CountOnly = random.OneIn(5);
         range.SortOrder = (RangeRequest.Types.SortOrder)random.Pick(0, 0, random.Next(4));
         range.SortTarget = (RangeRequest.Types.SortTarget)random.Pick(0, random.Next(6));
-        range.MaxModRevision = DrawRevision(8);
-        range.MinCreateRevision = DrawRevision(8);
+        range.MaxModRevision = PickRevision(8);
+        range.MinCreateRevision = PickRevision(8);
         return get;
     }
 
-    private Compare DrawCompare()
+    private Compare PickCompare()
     {
         var result = (Compare.Types.CompareResult)random.Next(5);
-        var compare = random.OneIn(2) ? Txns.Value(DrawKey(), result, "x", DrawEnd()) : Txns.Version(DrawKey(), result, 1, DrawEnd());
+        var compare = random.OneIn(2) ? Txns.Value(PickKey(), result, "x", PickEnd()) : Txns.Version(PickKey(), result, 1, PickEnd());
         if (random.OneIn(3)) compare.Target = (Compare.Types.CompareTarget)random.Next(6);
         return compare;
     }
 
-    private ReadOnlyMemory<byte> DrawRare()
+    private ReadOnlyMemory<byte> PickRare()
     {
         var lease = random.Next(3);
         var command = random.Next(16) switch
@@ -140,32 +140,32 @@ internal sealed class OddLog(Random random, bool separatesBatches = false)
             2 => random.Pick(LeaseRequests.Revoke(lease), LeaseRequests.Expire([lease, 1])),
             3 => random.Pick(LeaseRequests.Keys(lease), LeaseRequests.Access(lease, default), LeaseRequests.All()),
             4 => LeaseRequests.RecordTimes([new(lease, random.Pick(-1, 0, 1000, 100_000))]),
-            5 => SkipCommand.Encode(new(DrawRevision(), random.Next(1, 4))),
+            5 => SkipCommand.Encode(new(PickRevision(), random.Next(1, 4))),
             6 => PastWrites.EncodeForget(Index - random.Next(20), Index - random.Next(20)),
-            7 => new GiveUpCommand(0, [.. random.Few(4, () => (Encoding.UTF8.GetBytes(DrawKey()), DrawRevision()))]).Encode(),
-            8 or 9 => PutBatch.Encode(random.Few(5, () => Wrap(random.OneIn(8) ? DrawRequest() : DrawPlainPut())), put => put),
-            10 => Command.Encode(random.Pick(CommandKind.Alarm, CommandKind.ClusterAlarm), DrawAlarm()),
+            7 => new GiveUpCommand(0, [.. random.Few(4, () => (Encoding.UTF8.GetBytes(PickKey()), PickRevision()))]).Encode(),
+            8 or 9 => PutBatch.Encode(random.Few(5, () => Wrap(random.OneIn(8) ? PickRequest() : PickPlainPut())), put => put),
+            10 => Command.Encode(random.Pick(CommandKind.Alarm, CommandKind.ClusterAlarm), PickAlarm()),
             11 => ProcessFields.Encode(random.Pick("p", "", "p q"), "x"u8),
-            12 => Command.Encode(CommandKind.Auth, DrawRoleChange()),
-            13 => Command.Encode(CommandKind.PurgeJournal, new JournalPurge(new("j"), DrawRevision(2)).Encode().Written, default),
+            12 => Command.Encode(CommandKind.Auth, PickRoleChange()),
+            13 => Command.Encode(CommandKind.PurgeJournal, new JournalPurge(new("j"), PickRevision(2)).Encode().Written, default),
             _ => Command.Encode(
                 random.Pick(CommandKind.Compact, CommandKind.CompactPast, CommandKind.CompactJournals, CommandKind.HashKV),
-                new CompactionRequest { Revision = DrawRevision() }),
+                new CompactionRequest { Revision = PickRevision() }),
         };
         var request = command.Span[Command.PrefixBytes..];
-        return Command.Encode((CommandKind)command.Span[1], random.OneIn(8) ? [.. request, 8] : request, DrawCaller());
+        return Command.Encode((CommandKind)command.Span[1], random.OneIn(8) ? [.. request, 8] : request, PickCaller());
     }
 
-    private ReadOnlyMemory<byte> DrawPlainPut() => Drive.Encode(Txns.Put(DrawKey()), DrawCaller());
+    private ReadOnlyMemory<byte> PickPlainPut() => Drive.Encode(Txns.Put(PickKey()), PickCaller());
 
-    private AlarmRequest DrawAlarm() => new()
+    private AlarmRequest PickAlarm() => new()
     {
         Action = (AlarmRequest.Types.AlarmAction)random.Pick(0, 1, 1, 2),
         Alarm = (AlarmType)random.Pick(1, 1, 2, 3),
         MemberID = (ulong)random.Next(2),
     };
 
-    private AuthChange DrawRoleChange()
+    private AuthChange PickRoleChange()
     {
         var change = AuthRig.Parse(random.Pick(
             $"role grant x a d {random.Pick(0, 1, 2, 2)}", "role revoke x e", "user grant root x", "user revoke root x"));

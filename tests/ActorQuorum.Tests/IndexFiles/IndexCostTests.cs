@@ -15,6 +15,7 @@ using ActorQuorum.Tests.Values;
 namespace ActorQuorum.Tests.IndexFiles;
 
 /// <summary>The reads and the memory of requests on index files. Nothing is cached.</summary>
+[Trait("Kind", "gate")]
 public sealed class IndexCostTests
 {
     private const int Keys = 8000;

@@ -193,6 +193,44 @@ public sealed class IndexRepairTests
     }
 
     [Theory]
+    [Trait("Kind", "search")]
+    [MemberData(nameof(Seeds))]
+    [Trait("Length", "long")]
+    public void A_repair_survives_a_second_fault_while_its_keys_are_in_flight(int seed)
+    {
+        var rig = new DamagedCluster(seed) { ReplyDelay = TimeSpan.FromMilliseconds(300) };
+        var node = rig.Cluster["n2"];
+        var donor = rig.Cluster["n1"];
+        var keys = HashKeys(rig.Leader);
+        var number = 10 * rig.Random.Next(30);
+        DamageKey(node, number);
+        rig.Cluster.RunUntil(() => rig.Replies > 0, "a range is on its way");
+
+        switch (seed % 5)
+        {
+            case 0: DamageAnywhere(rig, node); break;
+            case 1: DamageKey(node, (number + 150) % Keys); break;
+            case 2: DamageKey(donor, number); break;
+            case 3: rig.Cluster.FillDisk(node, freeBytes: 0); break;
+            default: rig.Cluster.Isolate(node); break;
+        }
+
+        rig.Cluster.RunFor(TimeSpan.FromMilliseconds(rig.Random.Next(400, 4000)));
+        rig.Cluster.FillDisk(node, long.MaxValue);
+        rig.Cluster.Heal();
+
+        // A node stops when its log cannot grow, and asks the operator to free space and start it again.
+        if (seed % 5 == 3 && !node.IsRunning)
+        {
+            rig.Cluster.Crash(node);
+            rig.Cluster.Restart(node);
+        }
+
+        rig.ShouldHeal();
+        HashKeys(rig.Leader).ShouldBe(keys, "the repair must not change any key");
+    }
+
+    [Theory]
     [Trait("Length", "long")]
     [InlineData(1)]
     [InlineData(3)]

@@ -7,6 +7,7 @@ using ActorQuorum.Tests.Values;
 namespace ActorQuorum.Tests.IndexFiles;
 
 /// <summary>All later requests wait while a lease ends, so its keys must be cheap to find.</summary>
+[Trait("Kind", "gate")]
 public sealed class LeaseScanTests
 {
     private const long Lease = 5;

@@ -7,6 +7,7 @@ using ActorQuorum.StateMachine.Processors;
 namespace ActorQuorum.Tests.IndexFiles;
 
 /// <summary>An index with older runs defers frozen trees and shares arrays for the keys of a journal.</summary>
+[Trait("Kind", "gate")]
 public sealed class SeriesTests
 {
     private const int Series = 20;

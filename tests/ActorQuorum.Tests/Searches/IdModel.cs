@@ -2,7 +2,7 @@ using ActorQuorum.Journals;
 
 namespace ActorQuorum.Tests.Searches;
 
-/// <summary>The events and snapshots that an id must have. A state is the text of all its events.</summary>
+/// <summary>The events and snapshots that an ID must have. A state is the text of all its events.</summary>
 internal sealed class IdModel(string name)
 {
     public string Name => name;

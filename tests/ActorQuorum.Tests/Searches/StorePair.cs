@@ -31,7 +31,7 @@ internal sealed class StorePair
     /// <summary>The commands and the queries so far.</summary>
     public List<(long Index, ReadOnlyMemory<byte> Command)> Log { get; } = [];
 
-    /// <summary>Both must give the same answer, and a refused command must change no key.</summary>
+    /// <summary>Both must give the same answer, and a rejected command must change no key.</summary>
     public CommandResult Apply(ReadOnlyMemory<byte> command)
     {
         var before = (Memory.Revision, Memory.Index.Live);
@@ -50,14 +50,14 @@ internal sealed class StorePair
         Query(Command.Encode(CommandKind.Range, new RangeRequest
         {
             Key = Txns.Bytes(start), RangeEnd = Txns.Bytes(_random.OneIn(5) ? Txns.ToTheEnd : $"{start}~"),
-            Revision = DrawRevision(2), Limit = _random.Next(3), CountOnly = _random.OneIn(4), KeysOnly = _random.OneIn(4),
+            Revision = PickRevision(2), Limit = _random.Next(3), CountOnly = _random.OneIn(4), KeysOnly = _random.OneIn(4),
             SortOrder = (RangeRequest.Types.SortOrder)_random.Pick(0, 0, 1, 2),
             SortTarget = (RangeRequest.Types.SortTarget)_random.Pick(0, _random.Next(5)),
-            MinModRevision = DrawRevision(10), MaxModRevision = DrawRevision(10),
-            MinCreateRevision = DrawRevision(10), MaxCreateRevision = DrawRevision(10),
+            MinModRevision = PickRevision(10), MaxModRevision = PickRevision(10),
+            MinCreateRevision = PickRevision(10), MaxCreateRevision = PickRevision(10),
         }));
 
-        long DrawRevision(int oneIn) => _random.OneIn(oneIn) ? _random.NextInt64(Memory.Compacted, Memory.Revision + 1) : 0;
+        long PickRevision(int oneIn) => _random.OneIn(oneIn) ? _random.NextInt64(Memory.Compacted, Memory.Revision + 1) : 0;
     }
 
     /// <summary>Any client can send these bytes. An exception would stop all members.</summary>
@@ -99,6 +99,10 @@ internal sealed class StorePair
         Log.Add((Disk.Index, request));
         if ((disk.Error, disk.Revision) == (memory.Error, memory.Revision) && disk.Payload.Span.SequenceEqual(memory.Payload.Span))
             return memory;
-        throw new InvalidOperationException($"The members answer {disk} and {memory} to {Convert.ToHexString(request.Span)}.");
+        throw new InvalidOperationException(
+            $"Both members must respond equally to {Convert.ToHexString(request.Span)}.\nin memory: {Describe(memory)}\n" +
+            $"in files:  {Describe(disk)}");
+
+        static string Describe(CommandResult result) => $"{result} {Convert.ToHexString(result.Payload.Span)}";
     }
 }

@@ -4,6 +4,7 @@ using FsCheck.Fluent;
 
 namespace ActorQuorum.Tests.StateMachine;
 
+[Trait("Kind", "gate")]
 public sealed class KeyIndexTests
 {
     private enum Operation
@@ -232,6 +233,21 @@ public sealed class KeyIndexTests
         index.Compactor.Drop(compacted: 4002, limit: 3000).ShouldBe(3000);
         index.Compactor.Drop(compacted: 4002, limit: 3000).ShouldBe(1000, "watches may still need the put of 4002");
         index.Compactor.Drop(compacted: 4002, limit: 3000).ShouldBe(0);
+    }
+
+    [Fact]
+    public void A_large_value_of_an_undone_revision_is_not_written_to_disk()
+    {
+        var index = new KeyIndex { Sizes = new() { MinDiskBytes = 10 } };
+        index.Put([1], new byte[10], revision: 2);
+        index.Put([2], new byte[9], revision: 2);
+        index.History.Close();
+        var before = index.Freeze();
+        index.Put([3], new byte[10], revision: 3);
+
+        index.Revert(before);
+
+        index.Unwritten.Select(version => version.Key[0]).ShouldBe([1]);
     }
 
     private static void Replay((Operation Kind, byte[] Key)[] script)

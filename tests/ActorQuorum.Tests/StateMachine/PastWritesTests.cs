@@ -12,6 +12,7 @@ using static ActorQuorum.Tests.StateMachine.StoreHelpers;
 
 namespace ActorQuorum.Tests.StateMachine;
 
+[Trait("Kind", "gate")]
 public sealed class PastWritesTests
 {
     private static readonly Caller s_ann = new(CallerKind.User, "ann", 1);
@@ -30,6 +31,22 @@ public sealed class PastWritesTests
         var retry = Apply(delete);
 
         (retry.Revision, DeleteRangeResponse.Parser.ParseFrom(retry.Payload.Span).PrevKvs.Count, _store.Revision).ShouldBe((3, 1, 4));
+    }
+
+    [Fact]
+    public void Forgotten_results_give_their_space_to_later_ones()
+    {
+        var writes = new PastWrites();
+        var payload = new byte[4096];
+        for (var index = 1; index < 10_000; index++)
+        {
+            var write = new WriteAttempt("", new(1, index, Floor: index, Since: index - 1), new((UInt128)index, 0));
+            var result = new CommandResult(0, null, index, payload);
+            writes.Add(write, index, result);
+            writes.Find(write with { Keyed = null }, isAuthenticated: true).ShouldBe(result);
+            writes.Find(write with { Number = null }, isAuthenticated: true).ShouldBe(result);
+            writes.Keys.ForgetUpTo(index);
+        }
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
@@ -11,6 +12,7 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Tests.Journals.Slicing;
 
 /// <summary>Histories in which a reader has once got a wrong answer.</summary>
+[Trait("Kind", "gate")]
 public sealed class FalseStateTests : ActorsRig
 {
     [Fact]
@@ -39,6 +41,20 @@ public sealed class FalseStateTests : ActorsRig
         await new RecordMover(Connect().Journal).SettleAsync(default);
 
         await RestoreAllAsync("b", backup);
+
+        await RequireLossAsync();
+    }
+
+    [Fact]
+    public async Task A_moved_delete_of_version_0_10_needs_the_snapshot_that_stays_in_the_former_cluster()
+    {
+        KnowRecords(false);
+        await (await PersistAsync(1, 2)).SnapshotAsync(keptEvents: 1);
+        KnowRecords(true);
+        await GrowAsync();
+
+        var snapshots = Txn.Delete(Keys[0].Snapshots(KeyName.Of(Id), 0));
+        Rig["first"].Disk.Apply(Command.Encode(CommandKind.DeleteRange, snapshots.RequestDeleteRange));
 
         await RequireLossAsync();
     }

@@ -5,6 +5,7 @@ using ActorQuorum.Journals.Snapshots;
 namespace ActorQuorum.Tests.Journals.Slicing;
 
 /// <summary>An erased id begins again with the same sequence numbers. Nothing may join the two lives.</summary>
+[Trait("Kind", "gate")]
 public sealed class OtherLifeTests : ActorsRig
 {
     [Fact]

@@ -6,6 +6,7 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.Tests.Journals.Slicing;
 
 /// <summary>An operator accepts a copy while its original is down, and then the original returns.</summary>
+[Trait("Kind", "gate")]
 public sealed class ReplacedClusterTests : ActorsRig
 {
     [Theory]

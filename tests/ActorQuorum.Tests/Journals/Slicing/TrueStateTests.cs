@@ -10,6 +10,7 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Tests.Journals.Slicing;
 
 /// <summary>A recovery gives a true state or fails, whatever the operator did. The id moves when the journal grows.</summary>
+[Trait("Kind", "gate")]
 public sealed class TrueStateTests : ActorsRig
 {
     [Theory]

@@ -1,7 +1,9 @@
+using System.Runtime.CompilerServices;
 using ActorQuorum.StateMachine.Auth;
 
 namespace ActorQuorum.Tests.StateMachine.Auth;
 
+[Trait("Kind", "gate")]
 public sealed class AuthTokensTests
 {
     private static readonly TimeSpan s_almostLifetime = AuthTokens.Lifetime - TimeSpan.FromSeconds(1);
@@ -99,6 +101,26 @@ public sealed class AuthTokensTests
             _other.Find(_rig.State, token + ignored).ShouldBeNull();
             _other.Find(_rig.State, token).ShouldNotBeNull();
         }
+    }
+
+    [Fact]
+    public void The_cache_releases_idle_tokens()
+    {
+        var idle = UseOnce();
+        _time.Advance(2 * AuthTokens.Lifetime);
+
+        UseOnce();
+
+        GC.Collect();
+        idle.IsAlive.ShouldBeFalse();
+    }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private WeakReference UseOnce()
+    {
+        var token = Issue();
+        _issuer.Find(_rig.State, token).ShouldNotBeNull();
+        return new(token);
     }
 
     private string Issue() => _issuer.Issue(_rig.State, _rig.State.Users["alice"]);

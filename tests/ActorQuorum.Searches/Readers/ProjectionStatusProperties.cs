@@ -1,0 +1,214 @@
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.StateMachine.Appends.Slots;
+using ActorQuorum.Stores;
+using ActorQuorum.Tests.Journals.Fakes;
+using ActorQuorum.Tests.Searches;
+using static ActorQuorum.Searches.Readers.VirtualTime;
+
+namespace ActorQuorum.Searches.Readers;
+
+/// <summary>
+/// Gives a projection any combination of problems. Its status must name exactly those problems, and reports, commands and imports may
+/// change only their own fields.
+/// </summary>
+internal sealed class ProjectionStatusProperties(Random random)
+{
+    private const string Folder = "akka-projections/p/";
+
+    // The IDs of Raft clusters. The offsets can have been restored from Former, and before that from Oldest.
+    private const long Own = 1;
+    private const long Former = 50;
+    private const long Oldest = 60;
+    private const long Foreign = 70;
+
+    private readonly FakeJournal _site = new(random) { Keys = [new("j")] };
+    private readonly List<ProjectionProblem> _log = [];
+    private readonly long _source = random.Pick(Own, Own, Own, Own, Former, 0);
+    private Task _held = Task.CompletedTask;
+    private Registration _given = null!;
+
+    private ProjectionPlan Plan => field ??= new("p", _site.Connect(() => _held).Journal, _site.Open("first"), "t", null!)
+    {
+        Failed = _log.Add,
+    };
+
+    private ProjectionStatus Status => field ??= new(Plan, new(Plan, () => { }), "own");
+
+    private JournalPart Part => Plan.Journal.Current!.Parts[0];
+
+    [SearchKind("projection-status", seeds: 1)]
+    public static void The_status_names_exactly_the_problems_of_a_projection(ulong seed) =>
+        FakeJournal.Run(seed, rounds: 700, random => new ProjectionStatusProperties(random).RunAsync());
+
+    private async Task RunAsync()
+    {
+        await Plan.Store.PutAsync($"{Folder}source", $"j {_source} 0 {Oldest}");
+        await Plan.Store.PutAsync($"{Folder}processes/own", "1");
+        await Plan.Store.PutAsync($"{Folder}running/own", $"0-1023\n{random.Pick("", "It has failed.")}");
+        if (random.OneIn(25))
+        {
+            await RefuseAsync();
+            return;
+        }
+
+        _given = await ChangeAsync(stored => stored with
+        {
+            Halt = random.OneIn(3) ? random.Pick(Enum.GetValues<Halt>()) : Halt.None, IsIdle = random.OneIn(2),
+            Order = 7, OrderedIn = random.Pick(0, 0, 0, Own, Former), Target = JournalPosition.Start, Skipped = [3],
+            AcceptedLosses = random.Pick(0, 0, -1), CopyErasures = random.Pick(0, 2), Begun = (random.Pick(Own, Former), 0),
+            OffsetsIn = random.Pick(0, Own, _source, Oldest, Foreign), Defects = (Defects)random.Pick(0, 0, 0, 1, 2, 3),
+            Slot = new(random.Pick("t", "t", "t", "u", null), random.Pick(0, 999, 999), ProjectionSlot.At(0)),
+        });
+        await random.Pick<Func<Task>>(JudgeAsync, JudgeAsync, ReportAsync, OrderAsync, ImportAsync)();
+        if (random.OneIn(10)) await EraseAsync();
+    }
+
+    private Task<Registration> ReadAsync() => Registration.ReadAsync(Part, "p", default);
+
+    private async Task<Registration> ChangeAsync(Func<Registration, Registration> change)
+    {
+        await Registration.ChangeAsync(Part, "p", change, default);
+        return await ReadAsync();
+    }
+
+    private async Task PollAsync(bool reports)
+    {
+        var folder = await ProjectionFolder.ReadAsync(Plan.Store, Folder, default);
+        Status.OnRead(folder, clusters: 1);
+        var registrar = Status.Registrars[0];
+        _held = PassAsync(0.001);
+        registrar.Poll(folder, reports, default);
+        var round = registrar.Round;
+        registrar.Poll(folder, reports, default);
+        (registrar.Round == round).ShouldBeTrue("one round runs at a time");
+        await round;
+    }
+
+    private async Task JudgeAsync()
+    {
+        var hasOlderReplica = random.OneIn(2);
+        if (!hasOlderReplica) await Plan.Store.PutAsync($"{Folder}running/own", $"0-1023 query={Plan.QueryId}\n");
+        var before = _site.Revisions;
+        await PollAsync(reports: false);
+        _site.Revisions.ShouldBe(before);
+        var isRestored = _given.HasOrder ? _given.OrderedIn != Own : _source != Own;
+        var isHalted = _given.Halt != Halt.None || isRestored;
+        var namesCommand = isHalted || _given.HasGap || _given.Defects != Defects.None || _given.OffsetsIn == Foreign;
+        var awaitsDeploy = !isHalted && hasOlderReplica && _given.Slot.Tag != Plan.Tag;
+        var isLogged = namesCommand || awaitsDeploy;
+        Names("different query").ShouldBe(awaitsDeploy);
+        Status.MayWork.ShouldBe(!isHalted && !awaitsDeploy && !_given.HasOrder);
+        (Status.Problem is not null).ShouldBe(isLogged || _given.HasOrder);
+        Names("another store").ShouldBe(_given.OffsetsIn == Foreign);
+        Names("lacks deleted events").ShouldBe(_given.HasGap);
+        Names("new position").ShouldBe(_given.HasOrder);
+        Names("query has changed").ShouldBe(_given.Defects.HasFlag(Defects.ChangedQuery));
+        Names("erased before").ShouldBe(_given.Defects.HasFlag(Defects.MissedErasedEvents));
+        Names("Another journal").ShouldBe(_source == 0 && !_given.HasOrder);
+        Names("projections p --key-prefix j").ShouldBe(namesCommand);
+        (Status.OwnProblem?.NeedsDecision == true).ShouldBe(isHalted);
+
+        for (var count = random.Next(1, 3); count > 0; count--) Status.OnSucceeded();
+        _log.Count.ShouldBe(isLogged ? 1 : 0);
+        _log.Clear();
+        for (var count = random.Next(1, 3); count > 0; count--) Status.OnFailed(new IOException("it is down"));
+        Names("it is down").ShouldBeTrue();
+        _log.Count.ShouldBe(1);
+        Status.OnSucceeded();
+        _log.Count.ShouldBe(isLogged ? 2 : 1);
+
+        bool Names(string words) => Status.Problem?.Text.Contains(words, StringComparison.Ordinal) == true;
+    }
+
+    private async Task ReportAsync()
+    {
+        // A process without a claim has version 0.11, and may be working.
+        var isIdle = !random.OneIn(3);
+        await Plan.Store.PutAsync($"{Folder}running/own", "\n");
+        if (!isIdle) await Plan.Store.PutAsync($"{Folder}processes/old", "1");
+        var before = _site.Revisions;
+        await PollAsync(reports: random.OneIn(2) && _given.OffsetsIn == Foreign);
+        _site.Revisions.ShouldBe(before, "only the reporter of the registered store writes");
+        if (_given.OffsetsIn == Foreign) return;
+
+        await PollAsync(reports: true);
+        var stored = await ReadAsync();
+        var isCarriedOut = _given.OrderedIn == Own && isIdle;
+        var isReported = !_given.HasOrder && _given.Halt != Halt.Removed;
+        Status.Registrars[0].Latest!.OrderedIn.ShouldBe(isCarriedOut ? 0 : _given.OrderedIn);
+        stored.OffsetsIn.ShouldBe(isCarriedOut || (isReported && _source == Own) ? Own : _given.OffsetsIn);
+        stored.Slot.MaxKeptBytes.ShouldBe(isCarriedOut || isReported ? Plan.MaxKeptBytes : _given.Slot.MaxKeptBytes);
+        if (isReported && _given.Slot.MaxKeptBytes > 0)
+            stored.Slot.Tag.ShouldBe(_given.Slot.Tag, "a new tag would halt an older process");
+        stored.Begun.ShouldBe(_given.Begun);
+        if (!_given.HasOrder) stored.IsIdle.ShouldBe(isIdle);
+    }
+
+    private async Task OrderAsync()
+    {
+        var admin = new ProjectionAdmin(Plan.Journal);
+        var target = random.Pick(null, null, JournalPosition.Start, await admin.FindEndAsync(default));
+        await admin.OrderAsync("p", target, default);
+        var stored = await ReadAsync();
+        stored.HasGap.ShouldBe(_given.HasGap && target is null && _given.Halt != Halt.None);
+        stored.CopyErasures.ShouldBe(target is null ? _given.CopyErasures : 0);
+        (stored.Slot.Tag, stored.Slot.MaxKeptBytes).ShouldBe(_given.Slot.MaxKeptBytes > 0 ? (_given.Slot.Tag, 999L) : (null, 64L << 20));
+        stored.Skipped.Count.ShouldBe(ReferenceEquals(target, JournalPosition.Start) ? 0 : 1);
+        stored.MayHaveForgotten.ShouldBe(_given.MayHaveForgotten && stored.Skipped.Count > 0);
+    }
+
+    /// <summary>Only new events can stop the projection, and only a new ID without its first events can leave a gap.</summary>
+    private async Task ImportAsync()
+    {
+        var first = random.Next(1, 3);
+        var events = Enumerable.Range(first, random.Next(3))
+            .Select(number => ListActor.ToEvent(number, 0, "w") with { Tags = [random.Pick("t", "u")] }).ToList();
+        List<ExportItem> file = [.. events.Select(next => new ExportedEvent(new(0, "a", next)))];
+        var known = Math.Min(random.Pick(0, 0, 1), file.Count);
+        await _site.Connect().ImportAsync(file[..known]);
+        await ChangeAsync(_ => _given);
+        if (first > 1 && file.Count == 0) file.Add(new ExportedRecord("a", new(1, Writer: 0), NeedsSnapshot: false, Checksum: 0));
+        var import = await _site.Connect().ImportAsync(file);
+        var getsEvents = events.Skip(known).Any(next => next.Tags[0] == (_given.Slot.Tag ?? next.Tags[0]));
+        var stops = getsEvents && known > 0 && _given is { Begun.RaftId: Former, Halt: not Halt.Removed };
+        var leavesGap = first > 1 && known == 0 && _given is { CopyErasures: > 0, Begun.RaftId: Former, Halt: not Halt.Removed };
+        (import.StoppedProjections.Count > 0, import.IncompleteProjections.Count > 0).ShouldBe((stops, leavesGap));
+        var stored = await ReadAsync();
+        (stored.Halt, stored.HasGap).ShouldBe((stops ? Halt.AfterImport : _given.Halt, leavesGap || _given.HasGap));
+    }
+
+    /// <summary>A worker drops its events only if their own cluster has erased copies since it has read them.</summary>
+    private async Task EraseAsync()
+    {
+        var older = await ReadAsync();
+        await PollAsync(reports: false);
+        var erasures = random.Next(2);
+        var newer = await ChangeAsync(stored => stored with { Order = 8, CopyErasures = stored.CopyErasures + erasures });
+        Status.MustRestart(newer).ShouldBeFalse();
+        await PollAsync(reports: false);
+        Status.MustRestart(older).ShouldBe(erasures > 0);
+        var other = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["first"] = _site.Open("other") }), Part.Keys);
+        Status.MustRestart(await Registration.ReadAsync(other.Current!.Parts[0], "p", default)).ShouldBeFalse();
+    }
+
+    /// <summary>Only a cluster that rejects the first registration gets a pause of ten seconds.</summary>
+    private async Task RefuseAsync()
+    {
+        var exists = random.OneIn(3);
+        if (exists) await ChangeAsync(stored => stored with { Order = 7 });
+        var error = random.Pick(QuorumError.Refused, QuorumError.NoLeader);
+        _site.OnCommand = (_, _) => throw new QuorumException(error, "no");
+        await PollAsync(reports: true);
+        Status.Problem.ShouldNotBeNull().Text.ShouldContain(exists ? "journal fails" : "not registered");
+        _site.OnCommand = null;
+        var seconds = random.Pick(0, 1, 11);
+        await PassAsync(seconds);
+        await PollAsync(reports: true);
+        var pauses = !exists && error == QuorumError.Refused && seconds < 10;
+        (Status.Registrars[0].Problem is null, Status.Registrars[0].Latest!.Exists).ShouldBe((!pauses, !pauses));
+    }
+}

@@ -1,0 +1,133 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Appends.Slots;
+using ActorQuorum.Tests.Searches;
+using static ActorQuorum.Searches.Readers.VirtualTime;
+
+namespace ActorQuorum.Searches.Readers;
+
+/// <summary>
+/// A cluster must retain each deleted event that a projection still needs, or count a loss, and must retain nothing else.
+/// </summary>
+internal sealed class RetainedEventProperties(Random random)
+{
+    private readonly ModelJournal _journal = new(random);
+    private readonly Dictionary<string, long> _offsets = [];
+    private readonly string?[] _tags = [null, "t", "u"];
+
+    private JournalPart Part => field ??= _journal.Connect().Current!.Parts[0];
+
+    [SearchKind("projection-retained-events", seeds: 4)]
+    public static void Exactly_the_deleted_events_that_a_projection_needs_are_retained(ulong seed) =>
+        Simulate(seed, program => new RetainedEventProperties(program.Random).RunAsync(fills: seed % 6 == 1));
+
+    private static bool IsAhead(Registration stored, string id, long offset) =>
+        offset > stored.Slot.Passed[SliceRange.GetSlice(id) <= stored.Slot.Passed[0].LastSlice ? 0 : 1].Offset;
+
+    private async Task RunAsync(bool fills)
+    {
+        if (random.OneIn(2)) await Part.Other.PutAsync(new SlotKeys(Part.Keys, KeyName.Of("damaged")).Slot.Memory, "?");
+        for (var step = 0; step < 120; step++)
+        {
+            await _journal.WriteAsync();
+            await foreach (var page in new JournalQueries(Part.Other, Part.Keys, isLive: false).ByTagAsync(null, 0))
+                foreach (var found in page)
+                    _offsets[found.Event.Manifest] = found.Offset;
+            await random.Pick<Func<string?, Task>>(MoveAsync, MoveAsync, DeleteAsync, DeleteAsync, DeleteAsync, EraseAsync)(
+                random.Pick(_tags));
+        }
+
+        foreach (var tag in _tags)
+        {
+            await new ProjectionAdmin(_journal.Connect()).RemoveAsync($"view{tag}", default);
+            (await ReadAsync(tag)).Kept.ShouldBeEmpty();
+        }
+
+        if (fills) await FillAsync();
+    }
+
+    private async Task<(Registration Stored, List<FoundEvent> Kept)> ReadAsync(string? tag)
+    {
+        var stored = await Registration.ReadAsync(Part, $"view{tag}", default);
+        var (copies, _) = await Part.Other.RangeAsync(StoreReader.Request(PersistenceKeys.WithPrefix(stored.Keys.Kept), 0), default);
+        stored.Account.KeptBytes.ShouldBe(copies.Kvs.Sum(copy => 256L + copy.Value.Length));
+        return (stored, await new KeptEvents(Part, stored.Name).ReadAsync(new(Part.Other), SliceRange.All, 0, long.MaxValue, default));
+    }
+
+    private async Task MoveAsync(string? tag)
+    {
+        var (stale, before) = await ReadAsync(tag);
+        long[] offsets = [0, .. _offsets.Values.TakeLast(40)];
+        var border = Math.Min(SliceRange.GetSlice(random.Pick(_journal.Ids)), SliceRange.Count - 2);
+        var limit = random.Pick(0, stale.Account.KeptBytes + random.Next(1000), 1 << 20, 1 << 30);
+        var slot = new ProjectionSlot(tag, limit, [new(border, random.Pick(offsets)), new(SliceRange.Count - 1, random.Pick(offsets))]);
+        (await stale.TryReplaceAsync(stale with { Slot = slot, Order = stale.Order + 1 }, default)).ShouldBeTrue();
+        (await stale.TryReplaceAsync(stale with { Order = -1 }, default)).ShouldBeFalse();
+        await KeptEvents.ReleaseAsync(stale, default);
+        var (stored, kept) = await ReadAsync(tag);
+        kept.Count.ShouldBe(before.Count, "an overtaken position frees nothing");
+        if (random.OneIn(2)) return;
+
+        await Task.WhenAll(KeptEvents.ReleaseAsync(stored, default), KeptEvents.ReleaseAsync(stored, default));
+        var records = before.GroupBy(found => found.Event.Timestamp);
+        var needed = records.Where(record => record.Any(found => IsAhead(stored, found.PersistenceId, found.Offset)));
+        (await ReadAsync(tag)).Kept.Select(found => found.Offset).ShouldBe(needed.SelectMany(all => all).Select(found => found.Offset));
+    }
+
+    private async Task DeleteAsync(string? tag)
+    {
+        var (before, former) = await ReadAsync(tag);
+        var events = _journal.Events.ToList();
+        await _journal.DeleteToAsync(random.Pick(events));
+        var (after, kept) = await ReadAsync(tag);
+        after.Account.KeptBytes.ShouldBeLessThanOrEqualTo(Math.Max(before.Account.KeptBytes, before.Slot.MaxKeptBytes));
+        former.Select(found => found.Offset).ShouldBeSubsetOf(kept.Select(found => found.Offset));
+        kept.ShouldAllBe(found => found.Offset == _offsets[found.Event.Manifest]);
+        foreach (var added in kept.ExceptBy(former.Select(found => found.Offset), found => found.Offset).GroupBy(e => e.Event.Timestamp))
+            added.ShouldContain(found => IsAhead(before, found.PersistenceId, found.Offset));
+        if (before.Slot.MaxKeptBytes == 0) after.Account.ShouldBe(before.Account);
+        else if (after.Account.Losses > before.Account.Losses) (after.Slot.MaxKeptBytes - after.Account.KeptBytes).ShouldBeLessThan(400);
+        else
+        {
+            events.Except(_journal.Events).Where(next => next.Matches(tag) && IsAhead(before, next.Id, _offsets[next.Name]))
+                .Select(next => next.Name).ShouldBeSubsetOf(kept.Select(found => found.Event.Manifest));
+        }
+    }
+
+    private async Task EraseAsync(string? tag)
+    {
+        var (before, former) = await ReadAsync(tag);
+        var id = random.Pick(_journal.Events).Id;
+        if (former.Count > 0 && random.OneIn(2)) id = random.Pick(former).PersistenceId;
+        var isNeeded = former.Exists(found => found.PersistenceId == id && IsAhead(before, id, found.Offset));
+        (await KeptEvents.ListWaitingAsync(_journal.Connect(), id, default)).Contains(before.Name).ShouldBe(isNeeded);
+        var slices = SliceRange.ForWorker(random.Next(2), 2);
+        (await new KeptEvents(Part, before.Name).ReadAsync(new(Part.Other), slices, 0, long.MaxValue, default)).Count
+            .ShouldBe(former.Count(found => slices.Contains(SliceRange.GetSlice(found.PersistenceId))));
+
+        await KeptEvents.EraseAsync(Part, KeyName.Of(id), revision: 1, default);
+        var (counted, spared) = await ReadAsync(tag);
+        spared.Count.ShouldBe(former.Count, "the late erasure of an earlier life deletes nothing");
+        await _journal.EraseAsync(id);
+        var (after, kept) = await ReadAsync(tag);
+        kept.Select(found => found.Offset).ShouldBe(former.Where(found => found.PersistenceId != id).Select(found => found.Offset));
+        (after.CopyErasures - counted.CopyErasures).ShouldBe(isNeeded ? 2 : 0, "it rises before and after the copies are deleted");
+        (after.Account.Erasures > before.Account.Erasures).ShouldBe(before.Slot.MaxKeptBytes > 0);
+    }
+
+    /// <summary>A journal takes 1,024 projections, and each of them can still change.</summary>
+    private async Task FillAsync()
+    {
+        var part = new Tests.Journals.Slicing.ClustersRig().Start().Router.Current!.Parts[0];
+        for (var step = 0; step < 1050; step++)
+        {
+            var number = step <= 1024 ? step : random.Next(2048);
+            var change = Registration.ChangeAsync(part, $"p{number}", stored => stored with { Order = step + 1 }, default);
+            (await WaitForErrorAsync(change)).ShouldBe(number < 1024 ? null : QuorumError.Refused);
+        }
+    }
+}

@@ -1,0 +1,18 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Tests.Journals.Fakes;
+
+/// <summary>Lets a test answer each request.</summary>
+internal sealed class StubGateway(Func<Task<CommandResult>> answer) : IStoreGateway
+{
+    public static CommandResult Success { get; } = new(0, null, 1, default);
+
+    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => answer();
+
+    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        answer();
+
+    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+}
