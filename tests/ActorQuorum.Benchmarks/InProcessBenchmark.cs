@@ -27,7 +27,7 @@ internal static class InProcessBenchmark
 
     public static async Task RunAsync(int rounds, bool doDotNextFollowersFlush = true)
     {
-        using var files = new Workspace();
+        using var files = new ScratchFolder();
         var nodes = await StartAsync(files);
         ThreadPool.GetMinThreads(out var workerThreads, out var completionThreads);
         ThreadPool.SetMinThreads(workerThreads + SpareThreads, completionThreads);
@@ -48,13 +48,9 @@ internal static class InProcessBenchmark
     }
 
     /// <summary>Starts three nodes, and waits until one of them is the leader.</summary>
-    public static async Task<QuorumNode[]> StartAsync(Workspace files, Action<QuorumBuilder>? build = null)
+    public static async Task<QuorumNode[]> StartAsync(ScratchFolder files, Action<QuorumBuilder>? build = null)
     {
-        MemberContact[] members =
-        [
-            .. FreePorts.Find(6).Chunk(2)
-                .Select((ports, i) => new MemberContact($"n{i + 1}", $"127.0.0.1:{ports[0]}", $"127.0.0.1:{ports[1]}")),
-        ];
+        var members = Loopback.CreateMembers(3);
         var nodes = await Task.WhenAll(members.Select(member => QuorumNode.StartAsync(
             new() { Name = member.Name, DataDirectory = Path.Combine(files.Path, member.Name), ClusterName = "bench", Members = members },
             build, NullLoggerFactory.Instance)));

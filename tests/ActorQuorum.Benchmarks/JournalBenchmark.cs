@@ -29,7 +29,7 @@ internal static class JournalBenchmark
 
     public static async Task RunAsync(int rounds)
     {
-        using var files = new Workspace();
+        using var files = new ScratchFolder();
         var nodes = await InProcessBenchmark.StartAsync(files);
         var leader = nodes.First(node => node.Status.Role == Role.Leader);
         var config = ConfigurationFactory.ParseString($"""

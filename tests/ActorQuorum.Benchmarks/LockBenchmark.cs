@@ -15,7 +15,7 @@ internal static class LockBenchmark
 
     public static async Task RunAsync()
     {
-        using var files = new Workspace();
+        using var files = new ScratchFolder();
         var nodes = await InProcessBenchmark.StartAsync(files);
         try
         {

@@ -15,7 +15,7 @@ internal static class ProcessorBenchmark
 
     public static async Task RunAsync(int rounds)
     {
-        using var files = new Workspace();
+        using var files = new ScratchFolder();
         var nodes = await InProcessBenchmark.StartAsync(files, quorum => quorum.AddProcessor("count", Count));
         try
         {

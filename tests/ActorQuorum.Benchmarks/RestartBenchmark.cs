@@ -22,7 +22,7 @@ internal static class RestartBenchmark
 
     public static async Task RunAsync(int entries)
     {
-        using var files = new Workspace();
+        using var files = new ScratchFolder();
         var options = new NodeOptions
         {
             Name = "n1", DataDirectory = Path.Combine(files.Path, "n1"), ClusterName = "bench",

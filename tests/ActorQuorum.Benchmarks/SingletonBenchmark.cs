@@ -23,7 +23,7 @@ internal static class SingletonBenchmark
     private static async Task<double> MeasureAsync(string kind)
     {
         var answers = Channel.CreateUnbounded<(int Asker, int Place)>();
-        var ports = string.Join(',', FreePorts.Find(6));
+        var ports = string.Join(',', FreePort.Tcp(6));
         ChildProcess[] processes = [.. Enumerable.Range(0, 3).Select(i => new ChildProcess(
             [Environment.ProcessPath!, "singleton-node", kind, i.ToString(CultureInfo.InvariantCulture), ports],
             new() { OnOutput = line => answers.Writer.TryWrite((i, int.Parse(line, CultureInfo.InvariantCulture))) }))];

@@ -22,7 +22,7 @@ internal static class SnapshotBenchmark
 
     public static async Task RunAsync(int mebibytes)
     {
-        using var files = new Workspace();
+        using var files = new ScratchFolder();
         var members = Enumerable.Range(1, 3)
             .Select(i => new MemberContact($"n{i}", $"127.0.0.1:{BasePort + i}", $"127.0.0.1:{BasePort + 10 + i}"))
             .ToArray();

@@ -8,14 +8,14 @@ namespace ActorQuorum.Browser.Tests;
 /// <summary>Real nodes in this process, with their ports and data directories.</summary>
 public sealed class WebCluster : IAsyncDisposable
 {
-    private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("aq-browser-");
+    private readonly ScratchFolder _home = ScratchFolder.InTemp();
     private readonly ConcurrentDictionary<string, (QuorumNode Node, EtcdServer Server)> _running = [];
     private readonly MemberContact[] _members;
     private readonly TimeProvider _serverTime;
 
     private WebCluster(int count, TimeProvider serverTime)
     {
-        _members = [.. Enumerable.Range(1, count).Select(i => new MemberContact($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress()))];
+        _members = Loopback.CreateMembers(count);
         _serverTime = serverTime;
     }
 
@@ -38,7 +38,7 @@ public sealed class WebCluster : IAsyncDisposable
     {
         var options = new NodeOptions
         {
-            Name = name, ClusterName = "web", Members = _members, DataDirectory = Path.Combine(_home.FullName, name),
+            Name = name, ClusterName = "web", Members = _members, DataDirectory = _home.GetPath(name),
 
             // The browser keeps the processors busy, which would cause elections with the default timeout. A single node cannot
             // lose its leadership, so it need not wait that long for its first election.
@@ -79,7 +79,7 @@ public sealed class WebCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         foreach (var name in _running.Keys.ToArray()) await StopAsync(name);
-        _home.Delete(recursive: true);
+        _home.Dispose();
     }
 
     private string GetClientAddress(string name) => _members.Single(member => member.Name == name).ClientAddress;

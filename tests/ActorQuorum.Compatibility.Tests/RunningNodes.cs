@@ -12,7 +12,7 @@ namespace ActorQuorum.Compatibility.Tests;
 /// </summary>
 public sealed class RunningNodes : IAsyncLifetime, IDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorquorum-compatibility-");
+    private readonly ScratchFolder _folder = ScratchFolder.InTemp();
     private readonly Stack<IAsyncDisposable> _started = [];
     private ChildProcess? _oldCommand;
 
@@ -22,21 +22,17 @@ public sealed class RunningNodes : IAsyncLifetime, IDisposable
 
     internal InstrumentItems Instruments { get; } = new();
 
-    public string GetPath(string name) => Path.Combine(_folder.FullName, name);
+    public string GetPath(string name) => _folder.GetPath(name);
 
     public async Task InitializeAsync()
     {
-        var members = Addresses.Select((client, i) => $$"""n{{i + 1}} { peer = "{{Loopback.FreeAddress()}}", client = "{{client}}" }""");
-        await File.WriteAllTextAsync(ConfigFile, $$"""
-            actorquorum {
-              node.data-dir = "{{GetPath("data").Replace('\\', '/')}}"
-              cluster { id = test, members { {{string.Join('\n', members)}} } }
-            }
-            """);
+        var members = Addresses.Select((client, i) => new MemberContact($"n{i + 1}", Loopback.FreeAddress(), client));
+        var dataDirectory = GetPath("data").Replace('\\', '/');
+        _folder.Write("cluster.conf", ClusterSettings.Format("test", members) + $"actorquorum.node.data-dir = \"{dataDirectory}\"");
 
         // n3 waits longer for a leader, so that the instruments of a leader report in this process.
-        await File.WriteAllTextAsync(GetPath("n3.conf"), "include \"cluster.conf\"\nactorquorum.election.timeout = 5m");
-        _oldCommand = new([Programs.OldCommand, "run", "-c", GetPath("n3.conf"), "-n", "n3", "-r", "akka"]);
+        var settings = _folder.Write("n3.conf", "include \"cluster.conf\"\nactorquorum.election.timeout = 5m");
+        _oldCommand = new([Programs.OldCommand, "run", "-c", settings, "-n", "n3", "-r", "akka"]);
         await StartAsync("n1");
         await StartAsync("n2");
         _started.Push(await VotingNode.StartAsync(new VotingNodeOptions
@@ -55,7 +51,7 @@ public sealed class RunningNodes : IAsyncLifetime, IDisposable
     {
         _oldCommand?.Dispose();
         Instruments.Dispose();
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
     }
 
     private async Task StartAsync(string name)

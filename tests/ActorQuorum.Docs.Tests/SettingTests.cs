@@ -22,20 +22,13 @@ public sealed class SettingTests
     [MemberData(nameof(HoconPlaces))]
     public void A_node_accepts_each_HOCON_snippet(string place)
     {
-        var file = Path.Combine(Directory.CreateTempSubdirectory("aq-docs-").FullName, "snippet.conf");
-        try
-        {
-            var snippet = CodeBlock.In("hocon").Single(block => block.Place == place).Text;
-            File.WriteAllText(file, Node + snippet);
-            if (!OperatingSystem.IsLinux() && snippet.Contains("cipher-suites", StringComparison.Ordinal))
-                Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(file)).Message.ShouldContain("only on Linux");
-            else
-                Should.NotThrow(() => NodeOptionsReader.Load(file), place);
-        }
-        finally
-        {
-            Directory.Delete(Path.GetDirectoryName(file)!, recursive: true);
-        }
+        using var folder = ScratchFolder.InTemp();
+        var snippet = CodeBlock.In("hocon").Single(block => block.Place == place).Text;
+        var file = folder.Write("snippet.conf", Node + snippet);
+        if (!OperatingSystem.IsLinux() && snippet.Contains("cipher-suites", StringComparison.Ordinal))
+            Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(file)).Message.ShouldContain("only on Linux");
+        else
+            Should.NotThrow(() => NodeOptionsReader.Load(file), place);
     }
 
     [Theory]

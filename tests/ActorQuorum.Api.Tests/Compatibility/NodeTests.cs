@@ -60,17 +60,10 @@ public sealed class NodeTests
     [Fact]
     public async Task A_locked_data_directory_throws_the_former_exception()
     {
-        var folder = Directory.CreateTempSubdirectory("actorquorum-old-");
-        try
-        {
-            await using var node = await QuorumNode.StartLocalAsync(dataDirectory: folder.FullName);
+        using var folder = ScratchFolder.InTemp();
+        await using var node = await QuorumNode.StartLocalAsync(dataDirectory: folder.Path);
 
-            await Should.ThrowAsync<DataDirectoryException>(() => QuorumNode.StartLocalAsync(dataDirectory: folder.FullName));
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
+        await Should.ThrowAsync<DataDirectoryException>(() => QuorumNode.StartLocalAsync(dataDirectory: folder.Path));
     }
 
     [Fact]

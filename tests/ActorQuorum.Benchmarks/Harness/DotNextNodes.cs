@@ -14,9 +14,9 @@ internal sealed class DotNextNodes : IAsyncDisposable
     private RaftCluster? Leader => _nodes.Find(member => !member.Node.LeadershipToken.IsCancellationRequested).Node;
 
     /// <summary>Starts the nodes, and waits until one of them is the leader.</summary>
-    public async Task StartAsync(Workspace files, int maxCallers, bool doFollowersFlush)
+    public async Task StartAsync(ScratchFolder files, int maxCallers, bool doFollowersFlush)
     {
-        IPEndPoint[] members = [.. FreePorts.Find(3).Select(port => new IPEndPoint(IPAddress.Loopback, port))];
+        IPEndPoint[] members = [.. FreePort.Tcp(3).Select(port => new IPEndPoint(IPAddress.Loopback, port))];
         foreach (var (index, member) in members.Index())
         {
             var directory = Path.Combine(files.Path, $"dotnext{index + 1}");

@@ -20,9 +20,9 @@ internal sealed class PostgresPair : IAsyncDisposable
     public static bool IsInstalled => s_programs is not null;
 
     /// <summary>Starts both servers, and returns a connection pool for the primary.</summary>
-    public async Task<NpgsqlDataSource> StartAsync(Workspace files, int connections)
+    public async Task<NpgsqlDataSource> StartAsync(ScratchFolder files, int connections)
     {
-        var (folder, ports) = (Path.Combine(files.Path, "postgres"), FreePorts.Find(2));
+        var (folder, ports) = (Path.Combine(files.Path, "postgres"), FreePort.Tcp(2));
         var (primary, standby) = (Path.Combine(folder, "primary"), Path.Combine(folder, "standby"));
         await RunAsync("install", ["--directory", .. Environment.IsPrivilegedProcess ? ["--owner", User] : (string[])[], folder]);
         await RunAsUserAsync("initdb", "--pgdata", primary, "--username", User, "--auth", "trust", "--no-sync");

@@ -39,8 +39,7 @@ internal sealed class QuorumProcesses : ThreeProcesses
         File.WriteAllText(
             config,
             $"actorquorum.node {{ name = n4, data-dir = \"{data}\" }}\n"
-            + $"actorquorum.cluster {{ id = local, members {{ n4 {{ peer = \"{Fourth.Peer}\", client = \"{Fourth.Client}\" }} }} }}\n"
-            + _settings);
+            + ClusterSettings.Format("local", new MemberContact("n4", Fourth.Peer, Fourth.Client)) + _settings);
         return new([ChildProcess.Aq, "run", "-c", config, "--join", Endpoints[0]], new() { OnOutput = onOutputLine });
     }
 

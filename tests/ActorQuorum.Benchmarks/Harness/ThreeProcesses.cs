@@ -13,7 +13,7 @@ internal abstract class ThreeProcesses : IDisposable
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
     private readonly ChildProcess?[] _processes = new ChildProcess?[3];
 
-    protected Workspace Files { get; } = new();
+    protected ScratchFolder Files { get; } = new();
 
     public abstract string Name { get; }
 

@@ -76,10 +76,9 @@ internal sealed class Network(IReadOnlyList<int> members) : IDisposable
     {
         var (peerPort, clientPort) = (7101 + portOffset, 2391 + portOffset);
         var nodes = members.Select(member =>
-            $$"""n{{member}} { peer = "{{GetQuorumHost(member)}}:{{peerPort}}", client = "{{GetQuorumHost(member)}}:{{clientPort}}" }""");
-        return $$"""
+            new MemberContact($"n{member}", $"{GetQuorumHost(member)}:{peerPort}", $"{GetQuorumHost(member)}:{clientPort}"));
+        return ClusterSettings.Format(cluster, nodes) + """
             actorquorum {
-              cluster { id = {{cluster}}, members { {{string.Join(", ", nodes)}} } }
               peers.insecure = true
               election { heartbeat = 300ms, timeout = 1s }
               storage.segment-size = 1MiB

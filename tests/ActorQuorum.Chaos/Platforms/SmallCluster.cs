@@ -25,12 +25,9 @@ internal sealed class SmallCluster : IDisposable
     {
         (_launchers, _basePort) = (launchers, basePort);
         _log = new(Path.Combine(Root, "nodes.log"), append: true) { AutoFlush = true };
-        var members = Members.Select(member =>
-            $$"""cluster.members.n{{member}} { peer = "127.0.0.1:{{basePort + member}}", client = "{{GetAddress(member)}}" }""");
-        File.WriteAllText(Path.Combine(Root, Settings), $$"""
+        var members = Members.Select(member => new MemberContact($"n{member}", $"127.0.0.1:{basePort + member}", GetAddress(member)));
+        File.WriteAllText(Path.Combine(Root, Settings), ClusterSettings.Format("platforms", members) + $$"""
             actorquorum {
-              cluster.id = platforms
-              {{string.Join("\n  ", members)}}
               node.data-dir = ${?actorquorum.node.name}"/data"
               election { heartbeat = 50ms, timeout = {{electionTimeoutMs}}ms }
               compaction.max-revisions = 300

@@ -63,11 +63,10 @@ internal sealed class PressureCluster(PressurePlan plan, string directory) : IDi
 
     public static string WriteSettings(string directory, string settings)
     {
-        var members = Members.Select(member =>
-            $$"""cluster.members.n{{member}} { peer = "127.0.0.1:{{GetPeerPort(member)}}", client = "{{GetClientAddress(member)}}" }""");
+        var members = Members.Select(i => new MemberContact($"n{i}", $"127.0.0.1:{GetPeerPort(i)}", GetClientAddress(i)));
         var path = Path.Combine(directory, "cluster.conf");
         Directory.CreateDirectory(directory);
-        File.WriteAllLines(path, ["actorquorum {", "cluster.id = pressure", .. members, settings, "}"]);
+        File.WriteAllLines(path, [ClusterSettings.Format("pressure", members), "actorquorum {", settings, "}"]);
         return path;
     }
 }

@@ -24,13 +24,9 @@ public sealed class SmallHeapTests(ITestOutputHelper output) : IAsyncLifetime
     private long _revision;
 
     private RealCluster Cluster { get; } =
-        new(2, RealCluster.SteadyLeader + "actorquorum { limits.request-timeout = 20s, storage.quota = 38MiB }");
+        new(2, RealCluster.SteadyLeader + "actorquorum { limits.request-timeout = 20s, storage.quota = 38MiB }", HeapBytes);
 
-    public Task InitializeAsync()
-    {
-        foreach (var node in Cluster.Nodes) node.HeapBytes = HeapBytes;
-        return Cluster.StartAsync();
-    }
+    public Task InitializeAsync() => Cluster.StartAsync();
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 

@@ -1,10 +1,7 @@
-using System.Net;
-using System.Net.Sockets;
-
 namespace ActorQuorum.EndToEnd.Tests.Harness;
 
 /// <summary>
-/// Finds free loopback ports below the ephemeral range. A port is not reused until the whole range has been handed out.
+/// Finds free ports in the layout of <c>aq cluster --base-port</c>. A port is not reused until the whole range has been handed out.
 /// </summary>
 internal static class FreePorts
 {
@@ -13,12 +10,8 @@ internal static class FreePorts
     private const int First = 10_000;
     private const int Last = 27_000;
 
-    // Above both the ephemeral range and the tests' TCP ports.
-    private const int FirstUdp = 61_100;
-
     private static readonly Lock s_lock = new();
     private static int s_next = First + (Environment.ProcessId * 20 % (Last - First));
-    private static int s_nextUdp = FirstUdp + (Environment.ProcessId % 300 * 10);
 
     public static int BasePort()
     {
@@ -27,7 +20,7 @@ internal static class FreePorts
             for (var attempts = 0; attempts < 200; attempts++)
             {
                 s_next = s_next + 20 > Last ? First : s_next + 20;
-                if (Enumerable.Range(1, Nodes).All(number => IsFree(s_next + number) && IsFree(s_next + PeerOffset + number)))
+                if (Enumerable.Range(1, Nodes).All(i => Loopback.IsFree(s_next + i) && Loopback.IsFree(s_next + PeerOffset + i)))
                     return s_next;
             }
         }
@@ -35,42 +28,7 @@ internal static class FreePorts
         throw new InvalidOperationException("No free ports on loopback.");
     }
 
-    /// <summary>Returns a free UDP port that no other test uses.</summary>
-    public static int Broadcast()
-    {
-        lock (s_lock)
-        {
-            while (true)
-            {
-                s_nextUdp = s_nextUdp == ushort.MaxValue ? FirstUdp : s_nextUdp + 1;
-                try
-                {
-                    using var probe = new UdpClient(new IPEndPoint(IPAddress.Any, s_nextUdp));
-                    return s_nextUdp;
-                }
-                catch (SocketException)
-                {
-                    // Try the next port.
-                }
-            }
-        }
-    }
-
     public static string Client(int basePort, int number) => $"127.0.0.1:{basePort + number}";
 
     public static string Peer(int basePort, int number) => $"127.0.0.1:{basePort + PeerOffset + number}";
-
-    private static bool IsFree(int port)
-    {
-        try
-        {
-            using var probe = new TcpListener(IPAddress.Loopback, port);
-            probe.Start();
-            return true;
-        }
-        catch (SocketException)
-        {
-            return false;
-        }
-    }
 }

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace ActorQuorum.EndToEnd.Tests.Harness;
 
 /// <summary>A cluster of real processes on loopback, each started from a configuration file.</summary>
@@ -18,13 +16,17 @@ internal sealed class RealCluster : IAsyncDisposable
 
     /// <param name="nodes">The number of members.</param>
     /// <param name="settings">Settings for all nodes in HOCON, in addition to names and addresses.</param>
-    public RealCluster(int nodes, string settings = "")
+    /// <param name="heapBytes">The heap limit of each founder.</param>
+    public RealCluster(int nodes, string settings = "", long? heapBytes = null)
     {
         _settings = settings + "\n";
         _nodes = [.. Enumerable.Range(1, nodes).Select(Describe)];
         _folder.Write("cluster.conf", MembersConfig("e2e", Nodes) + _settings);
         foreach (var node in Nodes)
-            _folder.Write(Path.GetFileName(node.ConfigFile), NodeConfig(node.Name, node.DataDirectory));
+        {
+            node.HeapBytes = heapBytes;
+            File.WriteAllText(node.ConfigFile, NodeConfig(node.Name, node.DataDirectory));
+        }
     }
 
     public IReadOnlyList<RealNode> Nodes => _nodes;
@@ -35,13 +37,8 @@ internal sealed class RealCluster : IAsyncDisposable
 
     public IEnumerable<RealNode> Running => Nodes.Where(node => node.IsRunning);
 
-    public static string MembersConfig(string id, IEnumerable<RealNode> nodes)
-    {
-        var text = new StringBuilder($"actorquorum.cluster {{\n  id = \"{id}\"\n  members {{\n");
-        foreach (var node in nodes)
-            text.Append($"    {node.Name} {{ peer = \"{node.PeerAddress}\", client = \"{node.ClientAddress}\" }}\n");
-        return text.Append("  }\n}\n").ToString();
-    }
+    public static string MembersConfig(string id, IEnumerable<RealNode> nodes) =>
+        ClusterSettings.Format(id, nodes.Select(node => new MemberContact(node.Name, node.PeerAddress, node.ClientAddress)));
 
     public static string NodeConfig(string name, string dataDirectory) =>
         $"include \"cluster.conf\"\nactorquorum.node {{ name = {name}, data-dir = \"{dataDirectory.Replace('\\', '/')}\" }}\n";
@@ -88,8 +85,8 @@ internal sealed class RealCluster : IAsyncDisposable
         Name = $"n{number}",
         ClientAddress = FreePorts.Client(_basePort, number),
         PeerAddress = FreePorts.Peer(_basePort, number),
-        ConfigFile = Path.Combine(_folder.Path, $"n{number}.conf"),
-        DataDirectory = Path.Combine(_folder.Path, $"n{number}"),
+        ConfigFile = _folder.GetPath($"n{number}.conf"),
+        DataDirectory = _folder.GetPath($"n{number}"),
     };
 
     private async Task<RealNode?> FindLeaderAsync()

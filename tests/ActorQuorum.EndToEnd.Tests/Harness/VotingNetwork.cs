@@ -27,7 +27,7 @@ internal sealed class VotingNetwork : IAsyncDisposable
     /// <summary>Whether the test itself starts the first node.</summary>
     public bool HasExternalFirstNode { get; init; }
 
-    public int BroadcastPort { get; } = FreePorts.Broadcast();
+    public int BroadcastPort { get; } = FreePort.Udp();
 
     /// <summary>The TCP port of a node. Numbers start at 1.</summary>
     public int Port(int number) => _basePort + number;

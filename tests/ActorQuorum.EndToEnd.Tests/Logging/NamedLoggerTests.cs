@@ -77,7 +77,7 @@ public sealed class NamedLoggerTests : IDisposable
             ListenAddress = "127.0.0.1",
             Port = 0,
             BroadcastAddress = "127.255.255.255",
-            BroadcastPort = FreePorts.Broadcast(),
+            BroadcastPort = FreePort.Udp(),
             Akka = LoggerLine,
         });
         await Poll.UntilAsync("A is the master", () => node.Status.Role == VotingRole.Master);

@@ -8,10 +8,10 @@ public sealed class PackageTests : IDisposable
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(10);
 
     // Outside the repository, because the repository's settings would apply to the new program.
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorquorum-packages-");
+    private readonly ScratchFolder _folder = ScratchFolder.InTemp();
     private readonly string _version = $"0.0.0-t{Guid.NewGuid():n}";
 
-    public void Dispose() => _folder.Delete(recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     [Fact]
     [Trait("Length", "long")]
@@ -90,7 +90,7 @@ public sealed class PackageTests : IDisposable
     private static string GetGlobalPackagesFolder() => Environment.GetEnvironmentVariable("NUGET_PACKAGES")
         ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
 
-    private string In(string name) => Path.Combine(_folder.FullName, name);
+    private string In(string name) => _folder.GetPath(name);
 
     private Task<string> DotnetAsync(params IEnumerable<string> arguments) => DotnetAsync(exitCode: 0, arguments);
 
@@ -98,7 +98,7 @@ public sealed class PackageTests : IDisposable
     private async Task<string> DotnetAsync(int exitCode, IEnumerable<string> arguments)
     {
         await using var process = CliProcess.StartProgram(
-            "env", ["-C", _folder.FullName, "MSBUILDDISABLENODEREUSE=1", "dotnet", .. arguments]);
+            "env", ["-C", _folder.Path, "MSBUILDDISABLENODEREUSE=1", "dotnet", .. arguments]);
         (await process.WaitForExitAsync(s_timeout)).ShouldBe(exitCode, process.ToString());
         return process.Output.Trim();
     }

@@ -14,9 +14,8 @@ internal sealed class SampleProcesses : IAsyncDisposable
     public static string DescribeCluster(int count)
     {
         var basePort = FreePorts.BasePort();
-        var members = Enumerable.Range(1, count).Select(i =>
-            $"n{i} {{ peer = \"{FreePorts.Peer(basePort, i)}\", client = \"{FreePorts.Client(basePort, i)}\" }}");
-        return $"actorquorum.cluster {{ id = samples, members {{ {string.Join(", ", members)} }} }}\n";
+        return ClusterSettings.Format("samples", Enumerable.Range(1, count)
+            .Select(i => new MemberContact($"n{i}", FreePorts.Peer(basePort, i), FreePorts.Client(basePort, i))));
     }
 
     public CliProcess Start(string program, params string[] arguments)

@@ -3,7 +3,6 @@ using System.Text;
 using ActorQuorum.Cli.Commands.Nodes;
 using ActorQuorum.Cli.EtcdFlags;
 using ActorQuorum.Configuration;
-using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Settings;
 

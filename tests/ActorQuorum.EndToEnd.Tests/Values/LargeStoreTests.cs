@@ -25,13 +25,9 @@ public sealed class LargeStoreTests : IAsyncLifetime
     private readonly NumberedValues _values = new(Keys, ValueBytes);
 
     private RealCluster Cluster { get; } =
-        new(3, RealCluster.SteadyLeader + "actorquorum.snapshot { entries = 100, trailing-entries = 10, rate = 1GiB }");
+        new(3, RealCluster.SteadyLeader + "actorquorum.snapshot { entries = 100, trailing-entries = 10, rate = 1GiB }", HeapBytes);
 
-    public Task InitializeAsync()
-    {
-        foreach (var node in Cluster.Nodes) node.HeapBytes = HeapBytes;
-        return Cluster.StartAsync();
-    }
+    public Task InitializeAsync() => Cluster.StartAsync();
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 

@@ -1,6 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
-
 namespace ActorQuorum.Formats.Generator.Builds;
 
 /// <summary>The loopback ports of the nodes n1 to n5, and of the voting node.</summary>
@@ -20,16 +17,7 @@ internal static class Ports
     public static void ThrowIfInUse()
     {
         for (var port = BeforePeers + 1; port <= Discovery; port++)
-        {
-            try
-            {
-                using var listener = new TcpListener(IPAddress.Loopback, port);
-                listener.Start();
-            }
-            catch (SocketException e)
-            {
-                throw new IOException($"Port {port} is in use. Stop the program that is using it.", e);
-            }
-        }
+            if (!Loopback.IsFree(port))
+                throw new IOException($"Port {port} is in use. Stop the program that is using it.");
     }
 }

@@ -75,35 +75,28 @@ public sealed class StartingNodeTests
     [Trait("Length", "medium")]
     public async Task A_restarted_member_is_unavailable_until_it_has_a_quorum()
     {
-        var directory = Directory.CreateTempSubdirectory("actorquorum-restart-");
+        using var directory = ScratchFolder.InTemp();
         NodeOptions OnDisk(NodeOptions options) => options with
         {
-            Storage = StorageKind.Disk, DataDirectory = Path.Combine(directory.FullName, options.Name),
+            Storage = StorageKind.Disk, DataDirectory = directory.GetPath(options.Name),
             Snapshot = new() { IgnoresUsers = true },
         };
-        try
+        await using (var before = new InMemoryCluster(2) { ElectionTimeout = TimeSpan.FromSeconds(1) })
         {
-            await using (var before = new InMemoryCluster(2) { ElectionTimeout = TimeSpan.FromSeconds(1) })
-            {
-                await before.StartAsync("n1", change: OnDisk);
-                await before.StartAsync("n2", change: OnDisk);
-                await (await before.LeaderAsync()).EnableAuthAsync();
-            }
-
-            await using var cluster = new InMemoryCluster(2);
-            await using var server = await ServerRig.StartAsync(await cluster.StartAsync("n1", change: OnDisk), "127.0.0.1:0");
-            using var client = new WireClient(server.Address);
-            await ShouldFailAsync(client.CallAsync(ServerRig.Status, new StatusRequest()), 14, "etcdserver: no leader");
-
-            await cluster.StartAsync("n2", change: OnDisk);
-            await Eventually.ShouldBeAsync(
-                async () => (await client.CallAsync(ServerRig.Range, s_range)).Message == "etcdserver: user name is empty",
-                "the node asks for a login");
+            await before.StartAsync("n1", change: OnDisk);
+            await before.StartAsync("n2", change: OnDisk);
+            await (await before.LeaderAsync()).EnableAuthAsync();
         }
-        finally
-        {
-            directory.Delete(recursive: true);
-        }
+
+        await using var cluster = new InMemoryCluster(2);
+        await using var server = await ServerRig.StartAsync(await cluster.StartAsync("n1", change: OnDisk), "127.0.0.1:0");
+        using var client = new WireClient(server.Address);
+        await ShouldFailAsync(client.CallAsync(ServerRig.Status, new StatusRequest()), 14, "etcdserver: no leader");
+
+        await cluster.StartAsync("n2", change: OnDisk);
+        await Eventually.ShouldBeAsync(
+            async () => (await client.CallAsync(ServerRig.Range, s_range)).Message == "etcdserver: user name is empty",
+            "the node asks for a login");
     }
 
     private static async Task ShouldFailAsync(Task<WireReply> call, int code, string message)

@@ -44,17 +44,10 @@ public sealed class CostTests(ITestOutputHelper output)
                 ["DOTNET_TieredCompilation"] = "0",
             },
         };
-        var directory = Directory.CreateTempSubdirectory("aq-costs-");
-        try
-        {
-            await using var process = new ChildProcess([typeof(CostProgram).Assembly.Location, directory.FullName], options);
-            (await process.WaitForExitAsync(TimeSpan.FromMinutes(5))).ShouldBe(0, process.Errors);
-            return process.Output;
-        }
-        finally
-        {
-            directory.Delete(recursive: true);
-        }
+        using var directory = ScratchFolder.InTemp();
+        await using var process = new ChildProcess([typeof(CostProgram).Assembly.Location, directory.Path], options);
+        (await process.WaitForExitAsync(TimeSpan.FromMinutes(5))).ShouldBe(0, process.Errors);
+        return process.Output;
     }
 
     /// <summary>Reads the cells of tables. A row without numbers names the columns.</summary>

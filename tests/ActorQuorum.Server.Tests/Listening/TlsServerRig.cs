@@ -10,7 +10,7 @@ namespace ActorQuorum.Server.Tests.Listening;
 /// <summary>A server with TLS on a free port, with its files and its log.</summary>
 internal sealed class TlsServerRig : IAsyncDisposable
 {
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("actorquorum-tls-");
+    private readonly ScratchFolder _directory = ScratchFolder.InTemp();
 
     public static DateTimeOffset Start { get; } = DateTimeOffset.UtcNow.AddHours(-1);
 
@@ -26,14 +26,14 @@ internal sealed class TlsServerRig : IAsyncDisposable
 
     public EtcdServer Server { get; private set; } = null!;
 
-    public string Certificate => Path.Combine(_directory.FullName, "n1.pem");
+    public string Certificate => _directory.GetPath("n1.pem");
 
     public static async Task<TlsServerRig> OpenAsync(ClientCertificates mode = ClientCertificates.Off, bool allowsPlain = false)
     {
         var rig = new TlsServerRig();
         using var certificate = rig.Authority.IssueForNode("n1", ["127.0.0.1"], Start, End);
         rig.Replace(certificate);
-        var authority = Path.Combine(rig._directory.FullName, "ca.crt");
+        var authority = rig._directory.GetPath("ca.crt");
         await File.WriteAllTextAsync(authority, rig.Authority.Certificate.ExportCertificatePem());
         var tls = new ServerTlsOptions
         {
@@ -65,6 +65,6 @@ internal sealed class TlsServerRig : IAsyncDisposable
     {
         await Server.DisposeAsync();
         Authority.Dispose();
-        _directory.Delete(recursive: true);
+        _directory.Dispose();
     }
 }

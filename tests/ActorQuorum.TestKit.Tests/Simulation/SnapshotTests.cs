@@ -47,9 +47,7 @@ public sealed class SnapshotTests
     public void A_follower_that_was_stopped_too_long_gets_a_snapshot(StorageKind storage)
     {
         var cluster = Cluster(seed: 3, storage);
-        Fill(cluster, 10);
-        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(laggingNode);
+        var laggingNode = IsolateFollower(cluster);
         Fill(cluster, 300, "meanwhile", laggingNode);
         cluster.Leader!.LogBaseIndex.ShouldBeGreaterThan(laggingNode.CommitIndex);
         cluster.Heal();
@@ -67,9 +65,7 @@ public sealed class SnapshotTests
     public void Heartbeats_continue_during_a_snapshot_transfer()
     {
         var cluster = Cluster(seed: 4, rateBytes: 20_000);
-        Fill(cluster, 10);
-        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(laggingNode);
+        var laggingNode = IsolateFollower(cluster);
         FillUntilCompacted(cluster, laggingNode);
         cluster.Heal();
         cluster.RunFor(TimeSpan.FromSeconds(1));
@@ -111,9 +107,7 @@ public sealed class SnapshotTests
     public void Truncated_and_damaged_chunks_are_sent_again()
     {
         var cluster = Cluster(seed: 5);
-        Fill(cluster, 10);
-        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(laggingNode);
+        var laggingNode = IsolateFollower(cluster);
         Fill(cluster, 300, "meanwhile", laggingNode, valueBytes: 200);
         cluster.Heal();
         (cluster.Network.SnapshotCutPerThousand, cluster.Network.DamagedPerThousand) = (20, 20);
@@ -130,9 +124,7 @@ public sealed class SnapshotTests
     public void A_snapshot_that_the_sender_misread_is_rejected_and_requested_again()
     {
         var cluster = Cluster(seed: 12);
-        Fill(cluster, 10);
-        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(laggingNode);
+        var laggingNode = IsolateFollower(cluster);
         Fill(cluster, 300, "meanwhile", laggingNode);
         cluster.Heal();
         cluster.Network.MisreadPerThousand = 1000;
@@ -151,9 +143,7 @@ public sealed class SnapshotTests
     public void A_transfer_resumes_after_the_receiver_crashes()
     {
         var cluster = Cluster(seed: 6, rateBytes: 30_000);
-        Fill(cluster, 10);
-        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(laggingNode);
+        var laggingNode = IsolateFollower(cluster);
         FillUntilCompacted(cluster, laggingNode);
         cluster.Heal();
         cluster.RunUntil(() => PartBytes(laggingNode) > 30_000, "a part has arrived", 60);
@@ -172,9 +162,7 @@ public sealed class SnapshotTests
     public void The_next_leader_continues_a_transfer()
     {
         var cluster = Cluster(seed: 10, rateBytes: 30_000);
-        Fill(cluster, 10);
-        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(laggingNode);
+        var laggingNode = IsolateFollower(cluster);
         FillUntilCompacted(cluster, laggingNode);
         cluster.Heal();
         cluster.RunUntil(() => PartBytes(laggingNode) > 30_000, "a part has arrived", 60);
@@ -200,9 +188,7 @@ public sealed class SnapshotTests
     public void An_acknowledged_snapshot_is_not_offered_again()
     {
         var cluster = Cluster(seed: 11);
-        Fill(cluster, 10);
-        var laggingNode = cluster.Nodes.First(node => node != cluster.Leader);
-        cluster.Isolate(laggingNode);
+        var laggingNode = IsolateFollower(cluster);
         Fill(cluster, 300, "meanwhile", laggingNode);
         cluster.Heal();
         var (answers, lateReplies) = (0, 0);
@@ -259,6 +245,14 @@ public sealed class SnapshotTests
         Fill(cluster, 30);
         cluster.Nodes[0].Forge("nobody put this");
         Should.Throw<GuaranteeViolationException>(() => Fill(cluster, 60, "more")).Message.ShouldContain("SnapshotEqualsLog");
+    }
+
+    private static SimulatedNode IsolateFollower(SimulatedCluster cluster)
+    {
+        Fill(cluster, 10);
+        var follower = cluster.Nodes.First(node => node != cluster.Leader);
+        cluster.Isolate(follower);
+        return follower;
     }
 
     private static SimulatedCluster Cluster(

@@ -18,9 +18,9 @@ public sealed class AkkaSectionTests : IDisposable
 
         """;
 
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("actorquorum-akka-");
+    private readonly ScratchFolder _directory = ScratchFolder.InTemp();
 
-    public void Dispose() => _directory.Delete(recursive: true);
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public void The_akka_section_overrides_the_settings_of_the_node()
@@ -37,7 +37,7 @@ public sealed class AkkaSectionTests : IDisposable
     [Fact]
     public void Substitutions_are_resolved_before_Akka_reads_the_section()
     {
-        File.WriteAllText(Path.Combine(_directory.FullName, "more.conf"), "akka.actor { a = [1], a = ${akka.actor.a} [2] }");
+        _directory.Write("more.conf", "akka.actor { a = [1], a = ${akka.actor.a} [2] }");
         var config = Load(
             """
             include "more.conf"
@@ -90,8 +90,7 @@ public sealed class AkkaSectionTests : IDisposable
 
     private Config Load(string text)
     {
-        var path = Path.Combine(_directory.FullName, "n1.conf");
-        File.WriteAllText(path, Node + text);
+        var path = _directory.Write("n1.conf", Node + text);
         return AkkaSection.Read(new MergedSettings(new() { Files = [path] }).Resolve(null).Akka, []);
     }
 }

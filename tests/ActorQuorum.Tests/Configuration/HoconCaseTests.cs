@@ -20,7 +20,7 @@ public sealed class HoconCaseTests
 
     private static JsonNode? Read(HoconCase hocon)
     {
-        using var files = new ConfigurationFiles();
+        using var files = ScratchFolder.InTemp();
         foreach (var (name, text) in hocon.Files) files.Write(name, text);
         return HoconComparison.ToJson(HoconReader.ReadFile(files.Write("main.conf", hocon.Text)));
     }

@@ -7,7 +7,7 @@ namespace ActorQuorum.Tests.Configuration;
 
 public sealed class HoconIncludeTests : IDisposable
 {
-    private readonly ConfigurationFiles _files = new();
+    private readonly ScratchFolder _files = ScratchFolder.InTemp();
 
     public void Dispose() => _files.Dispose();
 

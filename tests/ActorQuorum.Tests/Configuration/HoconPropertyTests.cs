@@ -43,7 +43,7 @@ public sealed class HoconPropertyTests
     [Fact]
     public void Random_bytes_are_read_or_refused_with_a_line()
     {
-        using var files = new ConfigurationFiles();
+        using var files = ScratchFolder.InTemp();
         var bytes = Gen.Choose(0, 255).Select(b => (byte)b).ArrayOf();
         Prop.ForAll(bytes.ToArbitrary(), b =>
         {

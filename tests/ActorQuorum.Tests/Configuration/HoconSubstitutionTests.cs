@@ -27,7 +27,7 @@ public sealed class HoconSubstitutionTests
         Environment.SetEnvironmentVariable(name, value);
         try
         {
-            using var files = new ConfigurationFiles();
+            using var files = ScratchFolder.InTemp();
             ToJson(ReadFile(files.Write("x.conf", $"a = ${{{name}}}")))!["a"]!.GetValue<string>().ShouldBe(value);
         }
         finally

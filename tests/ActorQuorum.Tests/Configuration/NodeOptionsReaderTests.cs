@@ -9,7 +9,7 @@ public sealed partial class NodeOptionsReaderTests : IDisposable
     private const string Cluster =
         "cluster { id = c, members { n1 { peer = \"h:1\", client = \"h:2\" }, n2 { peer = \"h:3\", client = \"[::1]:4\" } } }";
 
-    private readonly ConfigurationFiles _files = new();
+    private readonly ScratchFolder _files = ScratchFolder.InTemp();
 
     public void Dispose() => _files.Dispose();
 

@@ -11,7 +11,7 @@ public sealed class ReferenceConfigurationTests
     [Fact]
     public void The_options_have_the_defaults_of_reference_conf()
     {
-        using var files = new ConfigurationFiles();
+        using var files = ScratchFolder.InTemp();
         var loaded = NodeOptionsReader.Load(files.Write("x.conf", Minimal[0]));
         var defaults = new NodeOptions { Name = "n1", DataDirectory = "data/n1", ClusterName = "c", Members = [new("n1", "h:1", "h:2")] };
         (loaded with { Members = defaults.Members }).ShouldBe(defaults);
@@ -33,7 +33,7 @@ public sealed class ReferenceConfigurationTests
     [Fact]
     public void A_copy_of_reference_conf_is_a_valid_configuration()
     {
-        using var files = new ConfigurationFiles();
+        using var files = ScratchFolder.InTemp();
         files.Write("reference.conf", ReferenceConfiguration.Text);
         var options = NodeOptionsReader.Load(files.Write("x.conf", "include \"reference.conf\"\n" + Minimal[0]));
         options.Limits.ShouldBe(new LimitOptions());

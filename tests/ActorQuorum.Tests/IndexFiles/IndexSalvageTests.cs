@@ -71,7 +71,7 @@ public sealed class IndexSalvageTests
         DamageAll(cluster.GetDirectory("n1"), "the newer version");
 
         IndexSalvage salvage;
-        using (var offline = OfflineNodeStore.Open(new LocalFileSystem(), cluster.GetOptions("n1")))
+        using (var offline = OfflineNodeStore.Open(new LocalFileSystem(), cluster.Options("n1")))
         {
             var state = offline.Read().CheckIndex();
             salvage = state.Salvage.ShouldNotBeNull();

@@ -11,7 +11,7 @@ public sealed class StoredTransferTests : IDisposable
 {
     private static readonly string s_examples = Path.Combine(Repository.Root, "tests", "FormatExamples");
 
-    private readonly DirectoryInfo _files = Directory.CreateTempSubdirectory("actorquorum-transfer-");
+    private readonly ScratchFolder _files = ScratchFolder.InTemp();
 
     public static TheoryData<string> Examples =>
     [
@@ -22,7 +22,7 @@ public sealed class StoredTransferTests : IDisposable
     [MemberData(nameof(Examples))]
     public void A_stored_transfer_leads_to_the_state_of_its_sender(string example)
     {
-        ZipFile.ExtractToDirectory(Path.Combine(s_examples, example), _files.FullName);
+        ZipFile.ExtractToDirectory(Path.Combine(s_examples, example), _files.Path);
         var sender = IndexRig.Create();
         Import(sender, "after.snap");
         var follower = IndexRig.Create();
@@ -36,7 +36,7 @@ public sealed class StoredTransferTests : IDisposable
         follower.Digest.ShouldBe(sender.Digest);
     }
 
-    public void Dispose() => _files.Delete(recursive: true);
+    public void Dispose() => _files.Dispose();
 
     private void Import(ValueRig rig, string name)
     {
@@ -47,7 +47,7 @@ public sealed class StoredTransferTests : IDisposable
 
     private SnapshotReader Open(string name)
     {
-        var path = Path.Combine(_files.FullName, name);
+        var path = _files.GetPath(name);
         return new(LocalFile.OpenRead(path), path, withHash: true);
     }
 }

@@ -10,7 +10,7 @@ public sealed class CertificateProblemTests : IDisposable
 {
     private static readonly DateTimeOffset s_start = DateTimeOffset.UtcNow.AddDays(-1);
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorquorum-tls-");
+    private readonly ScratchFolder _folder = ScratchFolder.InTemp();
     private readonly DevelopmentAuthority _authority = DevelopmentAuthority.Create("ca", s_start, s_start.AddDays(100));
     private readonly DevelopmentAuthority _namesake = DevelopmentAuthority.Create("ca", s_start, s_start.AddDays(100));
     private readonly ManualTime _time = new();
@@ -33,7 +33,7 @@ public sealed class CertificateProblemTests : IDisposable
         _port?.Dispose();
         _authority.Dispose();
         _namesake.Dispose();
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
     }
 
     [Fact]
@@ -225,7 +225,7 @@ public sealed class CertificateProblemTests : IDisposable
         _problems.All.ShouldHaveSingleItem().Description.ShouldContain("cipher-suites");
     }
 
-    private FileSetting GetFile(string name) => new(name, Path.Combine(_folder.FullName, name));
+    private FileSetting GetFile(string name) => new(name, _folder.GetPath(name));
 
     private void Open(params string[] suites)
     {
@@ -236,7 +236,7 @@ public sealed class CertificateProblemTests : IDisposable
         };
         _port = new(settings, _ => { }, _time);
         _port.Start();
-        _ = new NodeCertificates("n1", () => _problems, _time) { DataDirectory = _folder.FullName, Peers = _port };
+        _ = new NodeCertificates("n1", () => _problems, _time) { DataDirectory = _folder.Path, Peers = _port };
     }
 
     private async Task CheckAsync()

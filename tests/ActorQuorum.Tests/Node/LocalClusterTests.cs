@@ -5,9 +5,9 @@ public sealed class LocalClusterTests : IDisposable
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(45);
 
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("actorquorum-local-");
+    private readonly ScratchFolder _directory = ScratchFolder.InTemp();
 
-    public void Dispose() => _directory.Delete(recursive: true);
+    public void Dispose() => _directory.Dispose();
 
     [Fact]
     public async Task One_call_starts_a_node_that_is_the_leader()
@@ -21,13 +21,13 @@ public sealed class LocalClusterTests : IDisposable
     [Fact]
     public async Task A_node_with_a_directory_keeps_its_data()
     {
-        await using (var node = await QuorumNode.StartLocalAsync(dataDirectory: _directory.FullName))
+        await using (var node = await QuorumNode.StartLocalAsync(dataDirectory: _directory.Path))
             await node.Store.PutAsync("greeting", "hello");
 
-        await using var next = await QuorumNode.StartLocalAsync(dataDirectory: _directory.FullName);
+        await using var next = await QuorumNode.StartLocalAsync(dataDirectory: _directory.Path);
         (await next.Store.GetAsync("greeting"))!.Value.ToString().ShouldBe("hello");
-        var error = await Should.ThrowAsync<IOException>(() => QuorumNode.StartLocalAsync(dataDirectory: _directory.FullName));
-        error.Message.ShouldContain(_directory.FullName);
+        var error = await Should.ThrowAsync<IOException>(() => QuorumNode.StartLocalAsync(dataDirectory: _directory.Path));
+        error.Message.ShouldContain(_directory.Path);
         error.Message.ShouldContain("in use by another");
     }
 

@@ -10,12 +10,10 @@ public sealed class PriorityNodeTests
     [Trait("Length", "medium")]
     public async Task A_node_takes_over_after_a_restart_with_a_higher_priority_in_its_file()
     {
-        using var files = new ConfigurationFiles();
+        using var files = ScratchFolder.InTemp();
         await using var cluster = new DiskCluster(3);
-        var members = cluster.Options("n1").Members;
-        files.Write("cluster.conf", "actorquorum.cluster.id = priorities\n" + string.Join('\n', members.Select(member =>
-            $"actorquorum.cluster.members.{member.Name} {{ peer = \"{member.PeerAddress}\", client = \"{member.ClientAddress}\" }}")));
-        foreach (var member in members) await StartAsync(member.Name, priority: 0);
+        files.Write("cluster.conf", ClusterSettings.Format("priorities", cluster.Members));
+        foreach (var member in cluster.Members) await StartAsync(member.Name, priority: 0);
 
         var leader = await cluster.LeaderAsync();
         await Eventually.ShouldBeAsync(() => cluster.Nodes.All(node => node.Status.CanVote), "all members can vote");
@@ -49,7 +47,7 @@ public sealed class PriorityNodeTests
     [Fact]
     public void An_unset_variable_leaves_the_default_priority()
     {
-        using var files = new ConfigurationFiles();
+        using var files = ScratchFolder.InTemp();
         var path = files.Write("n1.conf", """
             actorquorum.cluster { id = priorities, members.n1 { peer = "127.0.0.1:1", client = "127.0.0.1:2" } }
             actorquorum.election.priority = ${?PRIORITY_THAT_IS_NOT_SET}

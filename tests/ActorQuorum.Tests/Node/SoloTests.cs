@@ -152,7 +152,7 @@ public sealed class SoloTests
         (await Should.ThrowAsync<InvalidOperationException>(() => inMemory.SoloAsync())).Message.ShouldContain("stores nothing on disk");
         await inMemory.Store.PutAsync("k", "v").InTime();
 
-        await using var waiting = new DiskCluster(1, members: 3);
+        await using var waiting = new DiskCluster(3);
         var fresh = await waiting.StartAsync("n1");
         (await Should.ThrowAsync<InvalidOperationException>(() => fresh.SoloAsync())).Message.ShouldContain("has no log entries yet");
         await fresh.StopAsync().InTime();

@@ -10,7 +10,7 @@ public sealed class CertificateFileTests : IDisposable
     private static readonly DateTimeOffset s_now = DateTimeOffset.UtcNow;
     private static readonly PbeParameters s_encryption = new(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000);
 
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("actorquorum-certificates-");
+    private readonly ScratchFolder _directory = ScratchFolder.InTemp();
     private readonly DevelopmentAuthority _authority = DevelopmentAuthority.Create("ours", s_now.AddDays(-1), s_now.AddDays(1));
     private readonly X509Certificate2 _certificate;
 
@@ -21,7 +21,7 @@ public sealed class CertificateFileTests : IDisposable
     {
         _certificate.Dispose();
         _authority.Dispose();
-        _directory.Delete(recursive: true);
+        _directory.Dispose();
     }
 
     [Fact]
@@ -79,10 +79,5 @@ public sealed class CertificateFileTests : IDisposable
         return key.ExportPkcs8PrivateKeyPem();
     }
 
-    private string Write(string name, string text)
-    {
-        var path = Path.Combine(_directory.FullName, name);
-        File.WriteAllText(path, text);
-        return path;
-    }
+    private string Write(string name, string text) => _directory.Write(name, text);
 }

@@ -9,12 +9,12 @@ internal sealed class OpenSsl : IDisposable
 
     private const string NewKey = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
 
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("actorquorum-openssl-");
+    private readonly ScratchFolder _directory = ScratchFolder.InTemp();
     private int _serial = 0x1000;
 
-    public void Dispose() => _directory.Delete(recursive: true);
+    public void Dispose() => _directory.Dispose();
 
-    public string GetPath(string file) => Path.Combine(_directory.FullName, file).Replace('\\', '/');
+    public string GetPath(string file) => _directory.GetPath(file).Replace('\\', '/');
 
     public Task CreateRootAsync(string name) =>
         RunAsync($"req -x509 {NewKey} -subj /CN={name} -days 90 -keyout {name}.key -out {name}.crt");
@@ -47,6 +47,6 @@ internal sealed class OpenSsl : IDisposable
     public async Task RunAsync(string arguments)
     {
         Skip.IfNot(OperatingSystem.IsLinux() && File.Exists("/usr/bin/openssl"), "It needs Linux and openssl.");
-        await CliWrap.Cli.Wrap("openssl").WithArguments(arguments).WithWorkingDirectory(_directory.FullName).ExecuteBufferedAsync();
+        await CliWrap.Cli.Wrap("openssl").WithArguments(arguments).WithWorkingDirectory(_directory.Path).ExecuteBufferedAsync();
     }
 }

@@ -7,9 +7,9 @@ namespace ActorQuorum.Tests.Remoting;
 /// <summary>Creates certificate authorities and member certificates in a temporary directory.</summary>
 internal sealed class Certificates : IDisposable
 {
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("actorquorum-tls-");
+    private readonly ScratchFolder _directory = ScratchFolder.InTemp();
 
-    public void Dispose() => _directory.Delete(recursive: true);
+    public void Dispose() => _directory.Dispose();
 
     /// <summary>Returns the TLS settings for a member with a newly issued certificate.</summary>
     /// <param name="authority">The certificate authority that the member trusts.</param>
@@ -23,7 +23,7 @@ internal sealed class Certificates : IDisposable
 
     public string Settings(X509Certificate2 authority, X509Certificate2 certificate, X509Certificate2? signer = null)
     {
-        var pfx = Path.Combine(_directory.FullName, $"{Guid.NewGuid():N}.pfx").Replace('\\', '/');
+        var pfx = _directory.GetPath($"{Guid.NewGuid():N}.pfx").Replace('\\', '/');
         var crt = Path.ChangeExtension(pfx, ".crt");
         var chain = new X509Certificate2Collection(certificate);
         if (signer is not null) chain.Insert(0, X509CertificateLoader.LoadCertificate(signer.RawData));

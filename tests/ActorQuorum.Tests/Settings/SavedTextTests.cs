@@ -10,7 +10,7 @@ public sealed class SavedTextTests : IDisposable
     private const string Node = "actorquorum {\n node { name = n1, data-dir = \"Köln\" }\n cluster.id = c\n"
         + " cluster.members.n1 { peer = \"h:1\", client = \"h:2\" }\n}\n";
 
-    private readonly ConfigurationFiles _files = new();
+    private readonly ScratchFolder _files = ScratchFolder.InTemp();
 
     public static IEnumerable<object[]> Forms =>
         from encoding in (string[])["utf-8", "utf-16", "utf-16BE", "utf-32", "utf-32BE"]

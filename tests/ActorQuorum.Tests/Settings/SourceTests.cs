@@ -26,7 +26,7 @@ public sealed class SourceTests : IDisposable
         }
         """;
 
-    private readonly ConfigurationFiles _files = new();
+    private readonly ScratchFolder _files = ScratchFolder.InTemp();
 
     public static TheoryData<string> Readers => ["aq", "root", "section"];
 

@@ -8,7 +8,7 @@ public sealed class SpellingTests : IDisposable
 {
     private const string Node = "actorquorum { node.name = n1, cluster { id = c, members.n1 { peer = \"h:1\", client = \"h:2\" } }\n";
 
-    private readonly ConfigurationFiles _files = new();
+    private readonly ScratchFolder _files = ScratchFolder.InTemp();
 
     public void Dispose() => _files.Dispose();
 

@@ -100,7 +100,7 @@ public sealed class GiveUpTests
         {
             // A blocked leader hands over, and a leader that has applied the write would keep it. A learner cannot lead.
             await cluster["n1"].DetachAsync([cluster["n3"].Status.Self.Id]).InTime();
-            await cluster["n1"].AttachLearnersAsync([cluster.GetOptions("n3").Members[2]]).InTime();
+            await cluster["n1"].AttachLearnersAsync([cluster.Options("n3").Members[2]]).InTime();
         }
 
         var value = await cluster.PutAsync("a");
@@ -142,7 +142,7 @@ public sealed class GiveUpTests
         await cluster.StopAsync("n1");
         cluster.Damage("n1", value);
 
-        using (var offline = OfflineNodeStore.Open(new LocalFileSystem(), cluster.GetOptions("n1")))
+        using (var offline = OfflineNodeStore.Open(new LocalFileSystem(), cluster.Options("n1")))
         {
             var state = offline.Read();
             var lost = state.FindLostKeys();

@@ -12,24 +12,18 @@ using ActorQuorum.Tests.Node;
 namespace ActorQuorum.Tests.Values;
 
 /// <summary>Embedded nodes on real files. They write each value at once, cache none, and keep almost no entries in memory.</summary>
-internal sealed class UncachedCluster(int count) : IAsyncDisposable
+internal sealed class UncachedCluster(int count) : DiskCluster(count)
 {
-    private readonly DiskCluster _cluster = new(count);
-
     public RecordingLoggers Loggers { get; } = new();
-
-    public IEnumerable<QuorumNode> Nodes => _cluster.Nodes;
-
-    public QuorumNode this[string name] => _cluster[name];
 
     /// <summary>Starts all members, and waits until their snapshots can refer to values.</summary>
     public async Task StartAllAsync(Func<NodeOptions, NodeOptions>? change = null)
     {
-        for (var i = 1; i <= count; i++) await StartAsync($"n{i}", change);
+        foreach (var member in Members) await StartAsync(member.Name, change);
         await Eventually.ShouldBeAsync(() => Nodes.All(node => node.Status.FeatureLevel == FeatureLevel.Current), "the level is raised");
     }
 
-    public Task<QuorumNode> StartAsync(string name, Func<NodeOptions, NodeOptions>? change = null) => _cluster.StartAsync(
+    public Task<QuorumNode> StartAsync(string name, Func<NodeOptions, NodeOptions>? change = null) => StartAsync(
         name,
         builder => builder.AddProcessor("copy", Copy).AddProcessor("catch", Catch),
         options =>
@@ -39,11 +33,7 @@ internal sealed class UncachedCluster(int count) : IAsyncDisposable
         },
         Loggers);
 
-    public Task StopAsync(string name) => _cluster.StopAsync(name);
-
-    public NodeOptions GetOptions(string name) => _cluster.Options(name);
-
-    public string GetDirectory(string name) => GetOptions(name).DataDirectory;
+    public string GetDirectory(string name) => Options(name).DataDirectory;
 
     public NodeProblem? FindProblem(string name) => this[name].Problems.Find(ProblemKind.LostValues);
 
@@ -57,8 +47,6 @@ internal sealed class UncachedCluster(int count) : IAsyncDisposable
         await GetAsync(name, "next");
         using var export = await ((IServedNode)this[name]).ExportAsync(default).InTime();
     }
-
-    public Task<QuorumNode> LeaderAsync() => _cluster.LeaderAsync();
 
     public async Task<string?> GetAsync(string name, string key) => (await this[name].Store.GetAsync(key).InTime())?.Value.ToString();
 
@@ -89,8 +77,6 @@ internal sealed class UncachedCluster(int count) : IAsyncDisposable
 
     public bool HasSnapshot(string name, long index) =>
         List(name, "snapshots").Any(path => SnapshotFiles.ParseIndex(Path.GetFileName(path)) >= index);
-
-    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     private static Bytes Copy(ProcessorTransaction store, Bytes key)
     {
@@ -125,5 +111,5 @@ internal sealed class UncachedCluster(int count) : IAsyncDisposable
     }
 
     private string[] List(string name, string directory) =>
-        Path.Combine(_cluster.Options(name).DataDirectory, directory) is var path && Directory.Exists(path) ? Directory.GetFiles(path) : [];
+        Path.Combine(GetDirectory(name), directory) is var path && Directory.Exists(path) ? Directory.GetFiles(path) : [];
 }

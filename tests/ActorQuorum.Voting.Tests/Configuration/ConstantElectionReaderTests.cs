@@ -6,7 +6,7 @@ namespace ActorQuorum.Voting.Tests.Configuration;
 [Trait("Row", "RP-1")]
 public sealed class ConstantElectionReaderTests : IDisposable
 {
-    private readonly ConfigurationFiles _files = new();
+    private readonly ScratchFolder _files = ScratchFolder.InTemp();
 
     public void Dispose() => _files.Dispose();
 

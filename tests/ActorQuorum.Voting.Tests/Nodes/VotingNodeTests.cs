@@ -145,24 +145,17 @@ public sealed class VotingNodeTests : IAsyncLifetime
     [Trait("Row", "QC-14")]
     public async Task The_epoch_survives_a_restart_and_its_directory_is_locked()
     {
-        var directory = Directory.CreateTempSubdirectory("actorquorum-epoch-");
-        try
-        {
-            var options = _network.CreateOptions("A") with { DataDirectory = directory.FullName };
-            var a = await _network.StartAsync(options);
-            await VotingNetwork.UntilMasterAsync(a);
-            var before = a.Status.Epoch;
-            (await Should.ThrowAsync<IOException>(() => _network.StartAsync(options with { Name = "B" }))).Message.ShouldContain("in use");
-            await a.LeaveAsync();
-            var restarted = await _network.StartAsync(options);
-            await VotingNetwork.UntilMasterAsync(restarted);
-            restarted.Status.Epoch.ShouldBeGreaterThan(before);
-            await restarted.StopAsync();
-        }
-        finally
-        {
-            directory.Delete(recursive: true);
-        }
+        using var directory = ScratchFolder.InTemp();
+        var options = _network.CreateOptions("A") with { DataDirectory = directory.Path };
+        var a = await _network.StartAsync(options);
+        await VotingNetwork.UntilMasterAsync(a);
+        var before = a.Status.Epoch;
+        (await Should.ThrowAsync<IOException>(() => _network.StartAsync(options with { Name = "B" }))).Message.ShouldContain("in use");
+        await a.LeaveAsync();
+        var restarted = await _network.StartAsync(options);
+        await VotingNetwork.UntilMasterAsync(restarted);
+        restarted.Status.Epoch.ShouldBeGreaterThan(before);
+        await restarted.StopAsync();
     }
 
     [SkippableFact]

@@ -8,6 +8,8 @@ internal static class FreePort
 {
     public static int Tcp() => IPEndPoint.Parse(Loopback.FreeAddress()).Port;
 
+    public static int[] Tcp(int count) => [.. Enumerable.Range(0, count).Select(_ => Tcp())];
+
     public static int Udp()
     {
         while (true)

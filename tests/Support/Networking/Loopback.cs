@@ -37,6 +37,16 @@ internal static class Loopback
         throw new InvalidOperationException("There is no free port on loopback.");
     }
 
+    /// <summary>Returns the members n1, n2 and so on, with unused addresses.</summary>
+    public static MemberContact[] CreateMembers(int count) =>
+        [.. Enumerable.Range(1, count).Select(i => new MemberContact($"n{i}", FreeAddress(), FreeAddress()))];
+
+    public static bool IsFree(int port)
+    {
+        using var listener = TryListen(port);
+        return listener is not null;
+    }
+
     private static TcpListener? TryListen(int port)
     {
         var listener = new TcpListener(IPAddress.Loopback, port);
