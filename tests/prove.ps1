@@ -34,8 +34,8 @@ $proofs = [ordered]@{
     raftbugs = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build', '--filter', $raftBugs), '(Failed|Passed): +\d+'
     somebugs = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build', '--environment', "ACTORQUORUM_BUG_PART=$firstSeed"),
         '(Failed|Passed): +\d+'
-    reach    = ($searches, 'reach'), '^\w+: [\d.]+ %'
-    changes  = ($searches, 'changes', $firstSeed), '^found: .*'
+    coverage = ($searches, 'coverage'), '^\w+: [\d.]+ %'
+    mutations = ($searches, 'mutations', $firstSeed), '^found: .*'
     storm    = ($searches, 'storm', $firstSeed, ($options['seeds'] ?? 100)), '^\d+ of \d+ seeds.*'
     sweeps   = ('test', 'ActorQuorum.sln', '--no-build', '--filter', 'Length=long'), '(Failed|Passed): +\d+'
     systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long|Length=medium'),
@@ -72,6 +72,8 @@ $proofs = [ordered]@{
 }
 
 $names = @($args | Where-Object { $_ -ne 'no-build' -and $_ -notlike '*=*' })
+$formerNames = @{ reach = 'coverage'; changes = 'mutations' }
+$names = @($names | ForEach-Object { $formerNames[$_] ?? $_ })
 if (-not $names) { $names = @($proofs.Keys | Where-Object { $_ -notin 'fresh', 'raftbugs', 'somebugs' }) }
 foreach ($name in $names) {
     if (-not $proofs.Contains($name)) { throw "There is no proof '$name'. Use $($proofs.Keys -join ', ')." }

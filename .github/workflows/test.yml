@@ -30,7 +30,7 @@ jobs:
           dotnet-version: 10.0.x
       - run: dotnet test ActorQuorum.sln --filter 'Length!=long'
       - if: runner.os == 'Linux'
-        run: pwsh build.ps1 prove reach fresh "seed=$((GITHUB_RUN_NUMBER * 1009))"
+        run: pwsh build.ps1 prove coverage fresh "seed=$((GITHUB_RUN_NUMBER * 1009))"
 
   standalone:
     strategy:

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace ActorQuorum.Searches;
@@ -25,13 +26,15 @@ internal static class FailureReport
     {
         foreach (var frame in new StackTrace(error, fNeedFileInfo: true).GetFrames())
         {
-            // CI builds map the repository's root to "/_/", so only the end of the path is reliable.
             var file = frame.GetFileName()?.Replace('\\', '/') ?? "";
             var start = file.LastIndexOf("/tests/", StringComparison.Ordinal);
             if (start < 0 || frame.GetMethod()?.DeclaringType == typeof(Check)) continue;
             var (path, line) = (file[(start + 1)..], frame.GetFileLineNumber());
-            if (!File.Exists(Path.Combine(Repository.Root, path))) continue;
-            var statement = GuardedCode.Parse(path).DescendantNodes().FirstOrDefault(node =>
+
+            // CI builds map the repository's root to "/_/".
+            if (file.StartsWith("/_/", StringComparison.Ordinal)) file = Path.Combine(Repository.Root, path);
+            if (!File.Exists(file)) continue;
+            var statement = CSharpSyntaxTree.ParseText(File.ReadAllText(file)).GetRoot().DescendantNodes().FirstOrDefault(node =>
                 node is ExpressionStatementSyntax or LocalDeclarationStatementSyntax or ArrowExpressionClauseSyntax
                 && node.GetLocation().GetLineSpan().StartLinePosition.Line + 1 == line);
             return $"{path}:{line}: {statement?.WithoutTrivia().NormalizeWhitespace(eol: " ")}";

@@ -14,20 +14,22 @@ internal static class ModelSearches
     public const string Kind = "models";
 
     public static IEnumerable<Search> Standard =>
-        from method in Methods from row in GetRows(method) select Create(method, row, $"test {method.Name}");
+        from method in Find("search").Union(Find("gate"))
+        from row in GetRows(method)
+        select Create(method, row, $"test {method.Name}");
 
-    private static IEnumerable<MethodInfo> Methods =>
+    private static IEnumerable<MethodInfo> Find(string trait) =>
         from assembly in (string[])["Core.Tests", "Tests", "Fuzz.Tests", "AkkaHosting.Tests"]
         from type in Assembly.Load($"ActorQuorum.{assembly}").GetExportedTypes()
         from method in type.GetMethods()
         where method.IsDefined(typeof(FactAttribute)) && method.CustomAttributes.Concat(type.CustomAttributes)
-            .Any(trait => trait.ConstructorArguments is [{ Value: "Kind" }, { Value: "search" or "gate" }])
+            .Any(attribute => attribute.ConstructorArguments is [{ Value: "Kind" }, { Value: string value }] && value == trait)
         select method;
 
     /// <summary>Returns one row of each test that takes a seed.</summary>
     public static IEnumerable<Search> ForSeed(ulong seed)
     {
-        foreach (var method in Methods)
+        foreach (var method in Find("search"))
         {
             var at = Array.FindIndex(method.GetParameters(), parameter => parameter.Name is "seed" or "firstSeed");
             if (at < 0) continue;

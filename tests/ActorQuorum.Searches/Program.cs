@@ -1,22 +1,22 @@
 using System.Globalization;
 using ActorQuorum.Searches;
 
-const string Changes = "60";
+const string Mutations = "60";
 
 // New seeds of every kind take about an eighth of the standard set's time.
 const int StandardSeedsPerNew = 8;
 
 var hasPassed = args switch
 {
-    ["reach"] => Reach.Measure(),
-    ["reach", var path] => Reach.Report(path),
+    ["coverage" or "reach"] => CoverageGate.Measure(),
+    ["coverage" or "reach", var path] => CoverageGate.Report(path),
     ["test", var name] => Run(ModelSearches.Standard.Where(search => search.Name.Contains(name, StringComparison.Ordinal))),
     _ when !args.Skip(1).All(text => uint.TryParse(text, out _)) || args is [_, _, "0"] => Explain(),
-    ["changes", var seed, .. { Length: <= 1 } count] =>
-        await new ChangeTrial((int)Parse(seed), (int)Parse(count.FirstOrDefault(Changes))).RunAsync(),
+    ["mutations" or "changes", var seed, .. { Length: <= 1 } count] =>
+        await new MutationRun((int)Parse(seed), (int)Parse(count.FirstOrDefault(Mutations))).RunAsync(),
     ["serve"] => SearchProcess.Serve(),
-    ["new", var first] => Run(DrawNew(Parse(first), Search.Runs.Select(runs => (runs.Kind, 1 + (runs.Seeds / StandardSeedsPerNew))))),
-    ["new", var first, var count] => Run(DrawNew(Parse(first), Search.Runs.Select(runs => (runs.Kind, (int)Parse(count))))),
+    ["new", var first] => Run(WithNewSeeds(Parse(first), Search.Runs.Select(runs => (runs.Kind, 1 + (runs.Seeds / StandardSeedsPerNew))))),
+    ["new", var first, var count] => Run(WithNewSeeds(Parse(first), Search.Runs.Select(runs => (runs.Kind, (int)Parse(count))))),
     [ModelSearches.Kind, var seed] => Run(ModelSearches.ForSeed(Parse(seed))),
     [var kind, var first, .. { Length: <= 1 } count] when Search.Runs.Any(runs => runs.Kind == kind) =>
         Run(Search.ForSeeds(kind, Parse(first), (int)Parse(count.FirstOrDefault("1")))),
@@ -26,7 +26,7 @@ return hasPassed ? 0 : 1;
 
 static ulong Parse(string text) => ulong.Parse(text, CultureInfo.InvariantCulture);
 
-static IEnumerable<Search> DrawNew(ulong first, IEnumerable<(string Kind, int Count)> kinds) =>
+static IEnumerable<Search> WithNewSeeds(ulong first, IEnumerable<(string Kind, int Count)> kinds) =>
     ModelSearches.ForSeed(first).Concat(kinds.SelectMany(runs => Search.ForSeeds(runs.Kind, first, runs.Count)));
 
 static bool Run(IEnumerable<Search> searches)
@@ -41,12 +41,15 @@ static bool Run(IEnumerable<Search> searches)
 static bool Explain()
 {
     Console.Error.WriteLine($"""
-        KIND SEED [COUNT]     runs seeds of one kind: {string.Join(", ", Search.Runs.Select(runs => runs.Kind))}
-        models SEED           runs each comparison with a model on that seed
-        test NAME             runs the unit tests of the coverage gate whose names contain NAME
-        new SEED [COUNT]      runs seeds of every kind, by default a few
-        reach [FILE]          measures the branches that the standard searches run, or reads them from coverlet's file
-        changes SEED [COUNT]  draws changes of the code, {Changes} by default, and runs the standard searches on them
+        KIND SEED [COUNT]       runs seeds of one kind
+        models SEED             runs each comparison with a model on that seed
+        test NAME               runs the unit tests of the coverage gate whose names contain NAME
+        new SEED [COUNT]        runs seeds of every kind, by default a few
+        coverage [FILE]         measures the branch coverage of the standard tests, or reads it from coverlet's file
+        mutations SEED [COUNT]  runs the standard tests on a random sample of mutations, {Mutations} by default
+
+        The kinds, and the properties that they check:
+        {string.Join('\n', Search.Runs.Select(runs => $"  {runs.Kind,-24}{runs.Property.Replace('_', ' ')}"))}
         """);
     return false;
 }

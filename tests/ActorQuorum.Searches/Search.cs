@@ -82,7 +82,7 @@ internal sealed record Search(string Kind, string Name, string Property, string 
            select new SearchKind(kind.Name, kind.Seeds, method.Name, method.CreateDelegate<Action<ulong>>()),
     ];
 
-    /// <summary>The searches whose reach is measured, and which run on the random changes.</summary>
+    /// <summary>The tests that the coverage gate and the mutation run execute.</summary>
     public static List<Search> Standard =>
     [
         .. ModelSearches.Standard.Concat(Runs.SelectMany(runs => ForSeeds(runs.Kind, first: 1, runs.Seeds)))

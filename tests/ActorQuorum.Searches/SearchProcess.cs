@@ -4,29 +4,29 @@ using System.Globalization;
 namespace ActorQuorum.Searches;
 
 /// <param name="Failure">The start of the error, or null if the search has passed.</param>
-/// <param name="Touched">The changes that would have made a difference.</param>
+/// <param name="Touched">The mutations that would have made a difference.</param>
 /// <param name="Duration">The real time.</param>
 internal sealed record SearchResult(string? Failure, int[] Touched, TimeSpan Duration);
 
-/// <summary>Runs searches in another process, because a change can loop for ever, or end its process.</summary>
+/// <summary>Runs searches in another process, because a mutation can loop for ever, or end its process.</summary>
 internal sealed class SearchProcess(string program) : IDisposable
 {
-    public const int MaxChanges = 1000;
+    public const int MaxMutations = 1000;
 
     private const string Mark = "result\t";
 
     private Process? _process;
 
-    /// <summary>The other process's work. Each line of its input has the numbers of some changes, and the name of a search.</summary>
+    /// <summary>The other process's work. Each line of its input has the numbers of some mutations, and the name of a search.</summary>
     public static bool Serve()
     {
-        var switches = new int[1 + MaxChanges];
-        AppContext.SetData(Change.Switches, switches);
+        var switches = new int[1 + MaxMutations];
+        AppContext.SetData(Mutation.Switches, switches);
         var searches = Search.Standard;
-        while (Console.ReadLine()?.Split(' ', 2) is [var changes, var name])
+        while (Console.ReadLine()?.Split(' ', 2) is [var mutations, var name])
         {
             Array.Clear(switches);
-            foreach (var number in changes.Split(',', StringSplitOptions.RemoveEmptyEntries))
+            foreach (var number in mutations.Split(',', StringSplitOptions.RemoveEmptyEntries))
                 switches[int.Parse(number, CultureInfo.InvariantCulture)] = -1;
             var error = Record.Exception(searches.First(search => search.Name == name).Run);
             var text = error is null ? "" : $"{error.GetType().Name}: {error.Message.ReplaceLineEndings(" ")}";
@@ -37,7 +37,7 @@ internal sealed class SearchProcess(string program) : IDisposable
         return true;
     }
 
-    public async Task<SearchResult> RunAsync(int[] changes, Search search, TimeSpan limit)
+    public async Task<SearchResult> RunAsync(int[] mutations, Search search, TimeSpan limit)
     {
         _process ??= Process.Start(new ProcessStartInfo("dotnet", [program, "serve"])
         {
@@ -45,7 +45,7 @@ internal sealed class SearchProcess(string program) : IDisposable
             Environment = { ["DOTNET_GCHeapHardLimit"] = "0x100000000", ["DOTNET_GCgen0size"] = "0x8000000" },
         })!;
         var clock = Stopwatch.StartNew();
-        await _process.StandardInput.WriteLineAsync($"{string.Join(',', changes)} {search.Name}");
+        await _process.StandardInput.WriteLineAsync($"{string.Join(',', mutations)} {search.Name}");
         var reading = ReadAsync(_process);
         if (await Task.WhenAny(reading, Task.Delay(limit)) == reading && (await reading)?.Split('\t', 3) is [_, var touched, var failure])
         {

@@ -5,14 +5,14 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace ActorQuorum.Searches;
 
-/// <summary>A mechanical change of the guarded code. All changes of a draw are in one build, behind switches.</summary>
+/// <summary>A flipped comparison, a dropped condition or a skipped call. One build has all of a sample, behind switches.</summary>
 /// <param name="Node">An expression, or a statement.</param>
 /// <param name="Effect">The name of the switch's method.</param>
-internal sealed record Change(SyntaxNode Node, string Effect)
+internal sealed record Mutation(SyntaxNode Node, string Effect)
 {
     /// <summary>
-    /// The name of an array in the <see cref="AppContext"/>. A change is on if the item with its number is negative. Otherwise
-    /// that item is set whenever the change would make a difference.
+    /// The name of an array in the <see cref="AppContext"/>. A mutation is on if the item with its number is negative. Otherwise
+    /// that item is set whenever the mutation would make a difference.
     /// </summary>
     public const string Switches = "switches";
 
@@ -33,40 +33,41 @@ internal sealed record Change(SyntaxNode Node, string Effect)
 
     private ProjectCompiler Compiler => ProjectCompiler.ForProject(string.Join('/', Path.Split('/').Take(2)));
 
-    /// <summary>Each possible change has the same chance. One that does not compile, or overlaps another, is passed over.</summary>
-    /// <remarks>The variable CHANGE_NAMES can have a pattern, to try the changes of one file, or a survivor again.</remarks>
-    public static List<Change> Draw(int seed, int count)
+    /// <summary>Each possible mutation has the same chance. One that does not compile, or overlaps another, is passed over.</summary>
+    /// <remarks>The variable MUTATION_NAMES can have a pattern, to try the mutations of one file, or a survivor again.</remarks>
+    public static List<Mutation> Sample(int seed, int count)
     {
-        var pattern = new Regex(Environment.GetEnvironmentVariable("CHANGE_NAMES") ?? "");
-        Change[] all =
+        var pattern = new Regex(Environment.GetEnvironmentVariable("MUTATION_NAMES") ?? "");
+        Mutation[] all =
         [
             .. GuardedCode.Files.Keys.SelectMany(path => GuardedCode.Parse(path).DescendantNodes(node => !GuardedCode.IsCheck(node)))
-                .SelectMany(Find).Where(change => pattern.IsMatch($"{change}")),
+                .SelectMany(Find).Where(mutation => pattern.IsMatch($"{mutation}")),
         ];
         new Random(seed).Shuffle(all);
-        List<Change> drawn = [];
-        foreach (var change in all.TakeWhile(_ => drawn.Count < count))
+        List<Mutation> sampled = [];
+        foreach (var mutation in all.TakeWhile(_ => sampled.Count < count))
         {
-            var overlaps = drawn.Exists(other => other.Path == change.Path && other.Node.Span.OverlapsWith(change.Node.Span));
-            if (!overlaps && change.Compiler.Accepts(change.Path, Apply([(0, change)]))) drawn.Add(change);
+            var overlaps = sampled.Exists(other => other.Path == mutation.Path && other.Node.Span.OverlapsWith(mutation.Node.Span));
+            if (!overlaps && mutation.Compiler.Accepts(mutation.Path, Apply([(0, mutation)]))) sampled.Add(mutation);
         }
 
-        Console.WriteLine($"drawn from {all.Length} possible changes");
-        return drawn;
+        Console.WriteLine($"sampled from {all.Length} possible mutations");
+        return sampled;
     }
 
-    /// <summary>The changes get the numbers from 1.</summary>
-    public static IEnumerable<(string Name, byte[] Bytes)> Compile(List<Change> changes) => changes.Index()
-        .GroupBy(change => change.Item.Compiler)
-        .Select(project => project.Key.Compile(project.GroupBy(change => change.Item.Path).Select(file => (file.Key, Apply([.. file])))));
+    /// <summary>The mutations get the numbers from 1.</summary>
+    public static IEnumerable<(string Name, byte[] Bytes)> Compile(List<Mutation> mutations) => mutations.Index()
+        .GroupBy(mutation => mutation.Item.Compiler)
+        .Select(project => project.Key.Compile(
+            project.GroupBy(mutation => mutation.Item.Path).Select(file => (file.Key, Apply([.. file])))));
 
     public override string ToString() =>
         $"{Path}:{Node.GetLocation().GetLineSpan().StartLinePosition.Line + 1}: {Effect}: {Regex.Replace($"{Node}", @"\s+", " ")}";
 
-    private static string Apply(List<(int Index, Change Item)> changes)
+    private static string Apply(List<(int Index, Mutation Item)> mutations)
     {
-        var text = changes[0].Item.Node.SyntaxTree.ToString();
-        foreach (var (index, (node, effect)) in changes.OrderByDescending(change => change.Item.Node.SpanStart))
+        var text = mutations[0].Item.Node.SyntaxTree.ToString();
+        foreach (var (index, (node, effect)) in mutations.OrderByDescending(mutation => mutation.Item.Node.SpanStart))
         {
             var switched = node is StatementSyntax
                 ? $"{{ if (!Switch.{effect}({index + 1})) {node} }}"
@@ -77,7 +78,7 @@ internal sealed record Change(SyntaxNode Node, string Effect)
         return text + SwitchClass;
     }
 
-    private static IEnumerable<Change> Find(SyntaxNode node)
+    private static IEnumerable<Mutation> Find(SyntaxNode node)
     {
         if (node is BinaryExpressionSyntax { OperatorToken.Text: "<" or "<=" or ">" or ">=" or "==" or "!=" })
             yield return new(node, "Flipped");

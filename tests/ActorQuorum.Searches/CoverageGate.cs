@@ -4,12 +4,23 @@ using System.Text.Json.Nodes;
 
 namespace ActorQuorum.Searches;
 
-/// <summary>Runs the standard searches under coverlet, and compares the branches that they have run with <c>reach.txt</c>.</summary>
-internal static class Reach
+/// <summary>
+/// Runs the standard tests under coverlet, and fails if the branch coverage of an area is more than two points below its baseline in
+/// <c>coverage.txt</c>. The standard tests are fixed seeds of each randomized test, and the unit tests in <see cref="ModelSearches"/>.
+/// </summary>
+internal static class CoverageGate
 {
+    /// <summary>In percentage points. It lets a change pass whose new branches have only ordinary unit tests.</summary>
+    private const double Slack = 2;
+
     private const string Settings = "DataCollectionRunSettings.DataCollectors.DataCollector.Configuration";
 
-    private static readonly string s_folder = Path.Combine(Repository.Root, "artifacts", "reach");
+    private const string Remedy = """
+        The coverage is too low. Look for your files in that list, and cover their branches: extend a randomized test, or put
+        [Trait("Kind", "gate")] on unit tests that cover them. Then measure again with ./build.ps1 prove coverage.
+        """;
+
+    private static readonly string s_folder = Path.Combine(Repository.Root, "artifacts", "coverage");
 
     public static bool Measure()
     {
@@ -30,23 +41,26 @@ internal static class Reach
     public static bool Report(string path)
     {
         var branches = Read(path).ToList();
-        var floors = File.ReadLines(Path.Combine(Repository.Root, "tests", "ActorQuorum.Searches", "reach.txt"))
+        var baselines = File.ReadLines(Path.Combine(Repository.Root, "tests", "ActorQuorum.Searches", "coverage.txt"))
             .Where(line => line is not ['#', ..]).Select(line => line.Split(' '))
             .ToDictionary(line => line[0], line => double.Parse(line[1], CultureInfo.InvariantCulture));
-        var isKept = true;
-        foreach (var (area, floor) in floors)
+        var hasPassed = true;
+        foreach (var (area, baseline) in baselines)
         {
+            var floor = baseline - Slack;
             var own = branches.FindAll(branch => area == "all" || GuardedCode.Files[branch.Path] == area);
             var percent = 100.0 * own.Count(branch => branch.HasRun) / own.Count;
-            isKept &= percent >= floor;
-            Console.WriteLine($"{area}: {percent:0.0} % of {own.Count} branches{(percent >= floor ? "" : $", which is below {floor}")}");
+            hasPassed &= percent >= floor;
+            var verdict = percent >= floor ? "" : $", which is below the floor of {floor:0.0} %";
+            Console.WriteLine($"{area}: {percent:0.0} % of {own.Count} branches{verdict}");
         }
 
-        var list = Path.Combine(Directory.CreateDirectory(s_folder).FullName, "unreached.txt");
+        var list = Path.Combine(Directory.CreateDirectory(s_folder).FullName, "uncovered.txt");
         var lines = branches.Where(branch => !branch.HasRun).OrderBy(branch => (branch.Path, branch.Line)).CountBy(branch => branch);
         File.WriteAllLines(list, lines.Select(line => $"{line.Key.Path}:{line.Key.Line}: {line.Value} x {line.Key.Text}"));
-        Console.WriteLine($"The other branches are in {list}.");
-        return isKept;
+        Console.WriteLine($"The uncovered branches are listed in {list}.");
+        if (!hasPassed) Console.WriteLine(Remedy);
+        return hasPassed;
     }
 
     /// <summary>Returns the folders of the measured projects that do not count. They run faster without the tool.</summary>
