@@ -7,7 +7,7 @@ namespace ActorQuorum.Searches;
 /// <summary>Assertions whose failures say which expression was wrong, what was expected and what was found.</summary>
 /// <remarks>
 /// <see cref="FailureReport"/> adds the seed, the replay command and the violated property, which is the name of the kind's method.
-/// Shouldly's assertions also name their expression, so both styles are fine. Avoid xunit's <c>Assert</c>, which prints only values.
+/// Shouldly's assertions also name their expression, so both styles are fine. Avoid xunit's <c>Assert.True</c> and <c>Equal</c>.
 /// To count an ordinary unit test in the coverage gate, see <see cref="ModelSearches"/>.
 /// </remarks>
 internal static class Check
@@ -24,6 +24,40 @@ internal static class Check
         if (!condition) throw Failure(conditionText, "true", "false", state, stateText);
     }
 
+    /// <summary>Also names the rule that the condition stands for.</summary>
+    public static void That(
+        [DoesNotReturnIf(false)] bool condition, string rule, object? state,
+        [CallerArgumentExpression(nameof(condition))] string conditionText = "",
+        [CallerArgumentExpression(nameof(state))] string stateText = "")
+    {
+        if (!condition) throw Failure(conditionText, rule, "false", state, stateText);
+    }
+
+    public static void InRange<T>(T actual, T low, T high, [CallerArgumentExpression(nameof(actual))] string actualText = "")
+        where T : IComparable<T>
+    {
+        if (actual.CompareTo(low) < 0 || actual.CompareTo(high) > 0) throw Failure(actualText, $"from {low} to {high}", $"{actual}");
+    }
+
+    public static void AtMost<T>(T actual, T limit, string? rule = null, [CallerArgumentExpression(nameof(actual))] string actualText = "")
+        where T : IComparable<T>
+    {
+        if (actual.CompareTo(limit) > 0) throw Failure(actualText, $"at most {limit}", $"{actual}", rule);
+    }
+
+    public static void AtLeast<T>(T actual, T limit, string? rule = null, [CallerArgumentExpression(nameof(actual))] string actualText = "")
+        where T : IComparable<T>
+    {
+        if (actual.CompareTo(limit) < 0) throw Failure(actualText, $"at least {limit}", $"{actual}", rule);
+    }
+
+    public static void SameItems<T>(
+        IEnumerable<T> expected, IEnumerable<T> actual, object? state = null,
+        [CallerArgumentExpression(nameof(actual))] string actualText = "", [CallerArgumentExpression(nameof(state))] string stateText = "")
+    {
+        if (!expected.SequenceEqual(actual)) throw Failure(actualText, Format(expected), Format(actual), state, stateText);
+    }
+
     /// <summary>Compares like xunit, so sequences are equal when their items are.</summary>
     public static void Equal<T>(
         T expected, T actual, object? state = null,
@@ -38,9 +72,9 @@ internal static class Check
         throw Failure(actualText, value + source, Format(actual), state, stateText);
     }
 
-    private static XunitException Failure(string subject, string expected, string actual, object? state, string stateText)
+    private static XunitException Failure(string subject, string expected, string actual, object? state = null, string stateText = "")
     {
-        var context = state switch { null => "", string text => $"\nstate:    {text}", _ => $"\nstate:    {stateText} = {Format(state)}" };
+        var context = state switch { null => "", string text => $"\ndetail:   {text}", _ => $"\nstate:    {stateText} = {Format(state)}" };
         return new($"{subject}\nexpected: {expected}\nactual:   {actual}{context}");
     }
 

@@ -6,7 +6,6 @@ using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
-using ActorQuorum.Tests.StateMachine;
 using ActorQuorum.Tests.StateMachine.Auth;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using Google.Protobuf;

@@ -17,7 +17,7 @@ internal sealed class ChangeRules(LeaderTerm term, TenureRules tenure, Random ra
 
     private RaftCore Core => term.Core;
 
-    public void Change(PlayedFollower follower)
+    public void Change(FakeFollower follower)
     {
         ImmutableArray<Newcomer> added = [.. Enumerable.Range(random.Next(2, 8), random.Next(1, 3)).Select(CoreCluster.CreateNewcomer)];
         var change = random.Pick<MembershipChange>(
@@ -41,26 +41,28 @@ internal sealed class ChangeRules(LeaderTerm term, TenureRules tenure, Random ra
             MembershipRefusal.LearnerNotReady => !term.IsReady(follower),
             _ => next is null,
         };
-        Assert.True(isJustified, $"{change} got the refusal '{refusal}'");
-        if (refusal is null) Assert.Equal(next!.Find(Core.Self)!.IsVoter, Core.AcceptsProposals);
+        Check.That(isJustified, $"{change} got the refusal '{refusal}'", term);
+        if (refusal is null) Check.Equal(next!.Find(Core.Self)!.IsVoter, Core.AcceptsProposals, term);
     }
 
     public void CheckAnswersToChanges(Effects effects)
     {
-        foreach (var refused in effects.ChangesRefused) Assert.True(_changes.Remove(refused.RequestId));
+        foreach (var refused in effects.ChangesRefused) Check.That(_changes.Remove(refused.RequestId), term);
         foreach (var (id, members) in effects.ChangesDone)
         {
-            Assert.True(_changes.Remove(id, out var change));
+            Check.That(_changes.Remove(id, out var change), term);
             Assert.Same(Core.MembershipAt(Core.CommitIndex), members);
-            Assert.False(members.IsJoint);
-            if (change is DetachMembers detach) Assert.Null(members.Find(detach.Members[0]));
-            if (change is PromoteMembers promote) Assert.True(members.IsVoter(promote.Members[0]));
+            Check.That(!members.IsJoint, term);
+            if (change is DetachMembers detach) members.Find(detach.Members[0]).ShouldBeNull();
+            if (change is PromoteMembers promote) Check.That(members.IsVoter(promote.Members[0]), term);
         }
 
         if (!effects.RoleChanges.Exists(change => change.Cause == RoleCause.Detached)) return;
-        Assert.True(term.IsSettled && !term.Members.IsVoter(Core.Self));
-        Assert.Empty(term.Members.Members.Select(member => member.Id).Except(effects.Messages.OfType<Heartbeat>().Select(beat => beat.To)));
-        Assert.Equal(
-            term.Members.Voters.Any(voter => term.IsHealthy(term.Followers[voter.Id])), effects.Messages.OfType<TimeoutNow>().Any());
+        Check.That(term.IsSettled, term);
+        Check.That(!term.Members.IsVoter(Core.Self), term);
+        term.Members.Members.Select(member => member.Id).Except(effects.Messages.OfType<Heartbeat>().Select(beat => beat.To))
+            .ShouldBeEmpty();
+        Check.Equal(
+            term.Members.Voters.Any(voter => term.IsHealthy(term.Followers[voter.Id])), effects.Messages.OfType<TimeoutNow>().Any(), term);
     }
 }

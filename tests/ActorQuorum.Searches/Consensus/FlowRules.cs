@@ -22,8 +22,8 @@ internal sealed class FlowRules(LeaderTerm term, SnapshotRules snapshots, Random
         var hasRoom = proposal.IsExemptFromLimit || term.GetSize(Core.CommitIndex, term.Last) <= term.Options.UncommittedSizeBytes;
         var index = term.Last + 1;
         var effects = turn(proposal);
-        if (isWelcome && hasRoom) Assert.Equal(new(term.LastRequest, index, 1), effects.Accepted.Single());
-        else Assert.True(effects.Accepted.Count == 0 && effects.Refused.Contains(new(term.LastRequest, IsOverloaded: isWelcome)));
+        if (isWelcome && hasRoom) Check.Equal(new(term.LastRequest, index, 1), effects.Accepted.Single(), term);
+        else Check.That(effects.Accepted.Count == 0 && effects.Refused.Contains(new(term.LastRequest, IsOverloaded: isWelcome)), term);
     }
 
     public void CheckFlow(Effects effects)
@@ -31,29 +31,33 @@ internal sealed class FlowRules(LeaderTerm term, SnapshotRules snapshots, Random
         foreach (var append in effects.Messages.OfType<AppendEntries>().Where(append => !append.Entries.IsEmpty))
         {
             var progress = Core.Followers.Single(progress => progress.Id == append.To);
-            Assert.True(append.Entries.SequenceEqual(term.Entries.GetRange((int)append.PreviousIndex, append.Entries.Length)));
-            Assert.True(append.Entries.Length == 1 || append.Entries.Sum(entry => entry.SizeBytes) <= term.Options.AppendSizeBytes);
-            Assert.True(append.PreviousIndex >= snapshots.UnusableIndex && progress.InFlightCount <= term.Options.AppendWindow);
+            Check.SameItems(term.Entries.GetRange((int)append.PreviousIndex, append.Entries.Length), append.Entries);
+            Check.That(append.Entries.Length == 1 || append.Entries.Sum(entry => entry.SizeBytes) <= term.Options.AppendSizeBytes, term);
+            Check.AtLeast(append.PreviousIndex, snapshots.UnusableIndex);
+            Check.AtMost(progress.InFlightCount, term.Options.AppendWindow);
             var arrived = Math.Max(term.Followers[append.To].Acknowledged, Core.Log.BaseIndex);
-            Assert.True(progress.IsProbing || term.GetSize(arrived, append.PreviousIndex) < term.Options.AppendWindowBytes);
+            Check.That(progress.IsProbing || term.GetSize(arrived, append.PreviousIndex) < term.Options.AppendWindowBytes, term);
         }
 
         foreach (var beat in effects.Messages.OfType<Heartbeat>())
         {
             var follower = term.Followers[beat.To];
-            Assert.True(beat.CommitIndex <= follower.Acknowledged && beat.KnownIncarnation >= follower.ToldIncarnation);
-            Assert.True(beat.CommitTerm == 1 || beat.CommitIndex < Math.Max(1, Core.Log.BaseIndex));
+            Check.AtMost(beat.CommitIndex, follower.Acknowledged);
+            Check.AtLeast(beat.KnownIncarnation, follower.ToldIncarnation);
+            Check.That(beat.CommitTerm == 1 || beat.CommitIndex < Math.Max(1, Core.Log.BaseIndex), term);
         }
 
         foreach (var entry in effects.Apply)
         {
-            Assert.True(term.GetSize(Core.AppliedIndex, PassedIndex) < term.Options.LogMemoryBytes);
+            Check.That(term.GetSize(Core.AppliedIndex, PassedIndex) < term.Options.LogMemoryBytes, term);
             Assert.Same(term.Entries[(int)PassedIndex++], entry);
-            Assert.True(entry.Index <= Core.CommitIndex && entry.Index - Core.AppliedIndex <= term.Options.ApplyWindow);
+            Check.AtMost(entry.Index, Core.CommitIndex);
+            Check.AtMost(entry.Index - Core.AppliedIndex, term.Options.ApplyWindow);
         }
 
         var isIdle = PassedIndex == term.Last && Core.Followers.All(progress => progress.MatchIndex == term.Last);
         var loaded = term.GetSize(Core.Log.FirstLoadedIndex - 1, Core.Log.DurableIndex);
-        Assert.True(loaded <= term.Options.LogMemoryBytes && (!isIdle || loaded <= term.Options.SettledLogMemoryBytes));
+        Check.AtMost(loaded, term.Options.LogMemoryBytes);
+        Check.That((!isIdle || loaded <= term.Options.SettledLogMemoryBytes), term);
     }
 }

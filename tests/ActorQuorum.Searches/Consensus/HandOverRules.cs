@@ -8,7 +8,7 @@ namespace ActorQuorum.Searches.Consensus;
 internal sealed class HandOverRules(LeaderTerm term, TenureRules tenure, Func<RaftInput, Effects> turn)
 {
     private long? _transferSince;
-    private List<PlayedFollower>? _successors;
+    private List<FakeFollower>? _successors;
 
     private RaftCore Core => term.Core;
 
@@ -19,9 +19,9 @@ internal sealed class HandOverRules(LeaderTerm term, TenureRules tenure, Func<Ra
         var wasAccepting = Core.AcceptsProposals;
         if (wasAccepting) _successors = able.FindAll(follower => !able.Exists(other => IsBetter(other, follower)));
         turn(new HandOver(wanted));
-        if (term.IsLeader) Assert.Equal(wasAccepting && able.Count == 0, Core.AcceptsProposals);
+        if (term.IsLeader) Check.Equal(wasAccepting && able.Count == 0, Core.AcceptsProposals, term);
 
-        bool IsBetter(PlayedFollower one, PlayedFollower other) => one.Acknowledged >= Core.CommitIndex
+        bool IsBetter(FakeFollower one, FakeFollower other) => one.Acknowledged >= Core.CommitIndex
             && (one.ToldPriority == other.ToldPriority
                 ? one.Acknowledged > other.Acknowledged
                 : one.ToldPriority > other.ToldPriority && able.Exists(follower => follower.ToldCandidacy));
@@ -32,23 +32,24 @@ internal sealed class HandOverRules(LeaderTerm term, TenureRules tenure, Func<Ra
         var lastBefore = term.Last - (effects.Persist?.Entries.Length ?? 0);
         foreach (var order in effects.Messages.OfType<TimeoutNow>())
         {
-            Assert.False(Core.AcceptsProposals);
-            Assert.Equal(lastBefore, term.Followers[order.To].Acknowledged);
+            Check.That(!Core.AcceptsProposals, term);
+            Check.Equal(lastBefore, term.Followers[order.To].Acknowledged, term);
             if (_successors is not null) Assert.Contains(term.Followers[order.To], _successors);
             _successors = null;
         }
 
         if (Core.AcceptsProposals)
         {
-            Assert.False(term.Now - _transferSince < ElectionTime, "a successor has one election timeout");
+            Check.That(!(term.Now - _transferSince < ElectionTime), "a successor has one election timeout", term);
             (_transferSince, _successors) = (null, null);
             return;
         }
 
-        Assert.True(
-            _transferSince is not null || input is not Tick || tenure.PausedAt == term.Now, "a healthy leader hands over only on request");
+        Check.That(
+            _transferSince is not null || input is not Tick || tenure.PausedAt == term.Now, "a healthy leader hands over only on request",
+            term);
         _transferSince ??= term.Now;
-        Assert.True(term.Now - _transferSince < ElectionTime, "a transfer that fails is cancelled");
-        Assert.False(_successors?.TrueForAll(term.IsReady) ?? false, "a successor that has all entries is told to start");
+        Check.That(term.Now - _transferSince < ElectionTime, "a transfer that fails is cancelled", term);
+        Check.That(!(_successors?.TrueForAll(term.IsReady) ?? false), "a successor that has all entries is told to start", term);
     }
 }

@@ -35,12 +35,12 @@ internal sealed class LeaderTerm
             Observe(Node.Turn(new Received(Node.CreateVote(voter))));
         }
 
-        Assert.True(IsLeader);
+        Check.That(IsLeader, this);
     }
 
     public RaftOptions Options { get; }
     public LoneCore Node { get; }
-    public SortedDictionary<MemberId, PlayedFollower> Followers { get; } = [];
+    public SortedDictionary<MemberId, FakeFollower> Followers { get; } = [];
     public List<Entry> Entries { get; } = [];
     public Queue<LogRead> DiskReads { get; } = [];
     public long ElectedAt { get; }
@@ -55,18 +55,20 @@ internal sealed class LeaderTerm
     public bool IsLeader => Core.Role == Role.Leader;
     public bool IsSettled => Core.MembershipIndex <= Core.CommitIndex && !Members.IsJoint;
 
+    public override string ToString() => string.Join("\n    ", Followers.Values.Prepend<object>(Node));
+
     public long GetSize(long after, long last) => Entries.Skip((int)after).Take((int)(last - after)).Sum(entry => entry.SizeBytes);
 
-    public bool Counts(PlayedFollower follower) => follower.ToldProven && follower.ToldIncarnation == Members.GetIncarnation(follower.Id);
+    public bool Counts(FakeFollower follower) => follower.ToldProven && follower.ToldIncarnation == Members.GetIncarnation(follower.Id);
 
-    public bool IsHealthy(PlayedFollower follower) => Counts(follower) && Now - follower.HeardAt < ElectionTime;
+    public bool IsHealthy(FakeFollower follower) => Counts(follower) && Now - follower.HeardAt < ElectionTime;
 
-    public bool IsReady(PlayedFollower follower) => IsHealthy(follower) && follower.Acknowledged == Last;
+    public bool IsReady(FakeFollower follower) => IsHealthy(follower) && follower.Acknowledged == Last;
 
-    public bool IsFarBehind(PlayedFollower follower) =>
+    public bool IsFarBehind(FakeFollower follower) =>
         follower.Acknowledged < Last && Now - _appendedAt[(int)follower.Acknowledged] > 2 * ElectionTime;
 
-    public bool HasMajority(Membership members, Func<PlayedFollower, bool> holds, bool holdsForLeader = true) =>
+    public bool HasMajority(Membership members, Func<FakeFollower, bool> holds, bool holdsForLeader = true) =>
         members.IsQuorum(id => id == Core.Self ? holdsForLeader : holds(Followers[id]));
 
     public bool IsOnMajority(long index) =>
@@ -89,7 +91,7 @@ internal sealed class LeaderTerm
 
         effects.LogReads.ForEach(DiskReads.Enqueue);
         if (effects.Configuration is { } next && (next.Latest, next.IsCommitted) == (Reported?.Latest, Reported?.IsCommitted))
-            Assert.False(next.Departing.SequenceEqual(Reported!.Departing), "a configuration is reported once");
+            Check.That(!next.Departing.SequenceEqual(Reported!.Departing), "a configuration is reported once", this);
         Reported = effects.Configuration ?? Reported;
     }
 

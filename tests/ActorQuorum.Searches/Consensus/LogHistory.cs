@@ -55,7 +55,7 @@ internal sealed class LogHistory(Random random) : IDisposable
     public PersistRequest CreateAppend(long index, long term, int size = 1) =>
         Nothing with { Entries = [new(index, term, EntryKind.Command, new byte[size])], LastIndex = index };
 
-    public PersistRequest DrawContradiction() => random.Pick<PersistRequest>(
+    public PersistRequest PickContradiction() => random.Pick<PersistRequest>(
         CreateAppend(Last + random.Pick(0, 2), State.Term),
         CreateAppend(Last + 1, random.Pick(State.Term + 1, GetTerm(Last) - 1)),
         Nothing with { State = State with { Term = State.Term - 1 } },
@@ -74,9 +74,9 @@ internal sealed class LogHistory(Random random) : IDisposable
         Log.Dispose();
         Log = WriteAheadLog.Open(Disk, Folder, Options, out var recovered);
         var group = recovered.Groups[0];
-        Assert.Equal((State, _base.Index, _base.Term), (group.State, group.Base.Index, group.Base.Term));
-        Assert.Equal(_entries.Select(e => (e.Index, e.Term, e.SizeBytes)), group.Entries.Select(e => (e.Index, e.Term, e.SizeBytes)));
-        Assert.True(group.Entries.Sum(entry => entry.Payload.Length) <= Options.MemoryBytes);
+        Check.Equal((State, _base.Index, _base.Term), (group.State, group.Base.Index, group.Base.Term));
+        Check.Equal(_entries.Select(e => (e.Index, e.Term, e.SizeBytes)), group.Entries.Select(e => (e.Index, e.Term, e.SizeBytes)));
+        Check.AtMost(group.Entries.Sum(entry => entry.Payload.Length), Options.MemoryBytes);
         Assert.DoesNotContain(_entries, entry => entry.Payload.Length == MaxCommandBytes && entry.Index > group.LastNotableIndex);
     }
 
@@ -115,27 +115,27 @@ internal sealed class LogHistory(Random random) : IDisposable
         var ended = request.Base is not null && random.OneIn(2) ? Log.EndSegment() : 0;
         _memory.Write([request]);
         Log.Write([request]);
-        if (request.Base is not null) Assert.Null(Log.TakeTrimJob());
-        if (ended > 0) Assert.True(Log.HasSegmentUpTo(ended));
+        if (request.Base is not null) Log.TakeTrimJob().ShouldBeNull();
+        if (ended > 0) Check.That(Log.HasSegmentUpTo(ended), (ended, _base));
         Log.Flush();
         Log.TakeTrimJob()?.Invoke();
-        if (ended > 0 && _base.Index >= _highestIndex && _highestIndex > 0) Assert.False(Log.HasSegmentUpTo(ended));
+        if (ended > 0 && _base.Index >= _highestIndex && _highestIndex > 0) Check.That(!Log.HasSegmentUpTo(ended), (ended, _base));
         _highestIndex = Math.Max(_highestIndex, Last);
-        Assert.Equal(_entries.Sum(entry => entry.SizeBytes), _memory.SizeBytes);
-        Assert.Equal(Disk.UsedBytes, Log.SizeBytes);
-        Assert.Equal(Segments.SkipLast(1), Log.ClosedSegments.Select(segment => segment.Path));
+        Check.Equal(_entries.Sum(entry => entry.SizeBytes), _memory.SizeBytes);
+        Check.Equal(Disk.UsedBytes, Log.SizeBytes);
+        Check.Equal(Segments.SkipLast(1), Log.ClosedSegments.Select(segment => segment.Path));
     }
 
     private void Read()
     {
-        Assert.Empty(Log.Read(0, _highestIndex + 1, long.MaxValue, 999));
-        if (!_base.IsReset) Assert.Empty(Log.Read(0, _base.Index, Last, 999));
+        Log.Read(0, _highestIndex + 1, long.MaxValue, 999).ShouldBeEmpty();
+        if (!_base.IsReset) Log.Read(0, _base.Index, Last, 999).ShouldBeEmpty();
         if (_entries.Count == 0) return;
         var (from, size) = (random.Pick(_entries).Index, random.Next(1, 600));
         var last = random.NextInt64(from, Last + 1);
         var read = Log.Read(0, from, last, size);
-        Assert.InRange(read.Length, 1, last - from + 1);
-        Assert.True(read.SkipLast(1).Sum(entry => entry.Payload.Length) < size);
-        Assert.Equal(Logs.Text(_entries.Where(entry => entry.Index >= from).Take(read.Length)), Logs.Text(read));
+        Check.InRange(read.Length, 1, last - from + 1);
+        Check.AtMost(read.SkipLast(1).Sum(entry => entry.Payload.Length), size - 1);
+        Check.Equal(Logs.Text(_entries.Where(entry => entry.Index >= from).Take(read.Length)), Logs.Text(read));
     }
 }

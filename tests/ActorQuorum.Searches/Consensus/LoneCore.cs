@@ -6,7 +6,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Searches.Consensus;
 
-/// <summary>Member 1 of a cluster whose other members a search plays. Times are in milliseconds.</summary>
+/// <summary>Member 1 of a cluster whose other members a test simulates. Times are in milliseconds.</summary>
 internal sealed class LoneCore
 {
     public const int ElectionTime = 300;
@@ -33,6 +33,11 @@ internal sealed class LoneCore
         Members = [.. Enumerable.Range(1, members).Select(CoreCluster.Id)],
     };
 
+    public override string ToString() =>
+        $"at {Now} ms: {Core.Role} of term {Core.Term}, leader {Core.Leader}, vote {Core.Vote}, can vote: {Core.CanVote}, "
+        + $"log {Core.Log.BaseIndex}..{Core.Log.LastIndex}, committed {Core.CommitIndex}, applied {Core.AppliedIndex}, "
+        + $"accepts proposals: {Core.AcceptsProposals}, members {Core.Membership}";
+
     public void Step(RaftInput input)
     {
         Core.BeginTurn();
@@ -50,7 +55,7 @@ internal sealed class LoneCore
             _submitted = (write.Base?.Index ?? _submitted.Base, write.LastIndex);
         }
 
-        Assert.True(_submitted == (Core.Log.BaseIndex, Core.Log.LastIndex), "a change of the log goes to the disk in its own turn");
+        Check.Equal((Core.Log.BaseIndex, Core.Log.LastIndex), _submitted, "a change of the log goes to the disk in its own turn");
         CheckRoleChanges(effects);
         return effects;
     }
@@ -79,7 +84,7 @@ internal sealed class LoneCore
         return sent;
     }
 
-    public void CheckFullTimeout() => Assert.InRange(Core.NextDeadline - Time, CoreCluster.Timeout, 2 * CoreCluster.Timeout);
+    public void CheckFullTimeout() => Check.InRange(Core.NextDeadline - Time, CoreCluster.Timeout, 2 * CoreCluster.Timeout);
 
     public void AwaitPreVote()
     {
@@ -95,13 +100,14 @@ internal sealed class LoneCore
     {
         foreach (var change in effects.RoleChanges)
         {
-            Assert.True(change.From == _reported.Role);
-            Assert.True(change.To is Role.Follower or Role.Leader || change.Leader.IsNone);
-            Assert.False(_reported == (Role.Follower, MemberId.None) && _reported == (change.To, change.Leader));
-            Assert.True(change.Cause != RoleCause.HandedOver || change.Votes.IsEmpty);
+            Check.Equal(_reported.Role, change.From);
+            Check.That(change.To is Role.Follower or Role.Leader || change.Leader.IsNone, this);
+            Check.That(!(_reported == (Role.Follower, MemberId.None) && _reported == (change.To, change.Leader)), this);
+            Check.That(change.Cause != RoleCause.HandedOver || change.Votes.IsEmpty, this);
             _reported = (change.To, change.Leader);
         }
 
-        Assert.True(Core.Role == _reported.Role && (Core.Leader.IsNone || Core.Leader == _reported.Leader));
+        Check.Equal(_reported.Role, Core.Role);
+        Check.That((Core.Leader.IsNone || Core.Leader == _reported.Leader), this);
     }
 }

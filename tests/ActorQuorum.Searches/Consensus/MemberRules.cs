@@ -13,7 +13,7 @@ internal sealed class MemberRules(LeaderTerm term, Random random, Func<RaftInput
 
     private RaftCore Core => term.Core;
 
-    public void Introduce(PlayedFollower follower)
+    public void Introduce(FakeFollower follower)
     {
         if (!term.IsLeader || term.Members.Find(follower.Id) is not { } member) return;
         var isElsewhere = random.OneIn(3);
@@ -26,18 +26,18 @@ internal sealed class MemberRules(LeaderTerm term, Random random, Func<RaftInput
         var isBound = isTrusted && incarnation > member.Incarnation && term.IsSettled && Core.AcceptsProposals;
         turn(new Received(new Introduction(0, follower.Id, Core.Self, 1, incarnation, phase, []) { Contact = contact }));
         if (term.Members.Find(follower.Id) is not { } after) return;
-        Assert.Equal(isBound ? incarnation : member.Incarnation, after.Incarnation);
+        Check.Equal(isBound ? incarnation : member.Incarnation, after.Incarnation, term);
         var isRenamed = isBound && contact.Name.Length < 256;
-        Assert.Equal(isRenamed ? contact with { PeerAddress = member.Contact.PeerAddress } : member.Contact, after.Contact);
+        Check.Equal(isRenamed ? contact with { PeerAddress = member.Contact.PeerAddress } : member.Contact, after.Contact, term);
     }
 
     /// <summary>Any answer binds a new member that has kept a proven data directory. All others must introduce themselves.</summary>
-    public void Answer(PlayedFollower follower, RaftMessage reply)
+    public void Answer(FakeFollower follower, RaftMessage reply)
     {
         var before = term.Members.GetIncarnation(follower.Id);
         var isBound = before == 0 && follower.IsProven && term.IsSettled && Core.AcceptsProposals;
         turn(new Received(reply));
-        if (term.Members.Find(follower.Id) is { } after) Assert.Equal(isBound ? follower.Incarnation : before, after.Incarnation);
+        if (term.Members.Find(follower.Id) is { } after) Check.Equal(isBound ? follower.Incarnation : before, after.Incarnation, term);
     }
 
     public void CheckPromotions(Membership before, bool isRequested)
@@ -50,31 +50,34 @@ internal sealed class MemberRules(LeaderTerm term, Random random, Func<RaftInput
             var isForever = learner.Timeout == AttachMembers.Forever;
             if (member.IsVoter)
             {
-                Assert.True(term.IsHealthy(follower) && !term.IsFarBehind(follower));
-                Assert.True(term.HasMajority(term.Members, term.IsHealthy) && Core.AcceptsProposals);
+                Check.That(term.IsHealthy(follower), term);
+                Check.That(!term.IsFarBehind(follower), term);
+                Check.That(term.HasMajority(term.Members, term.IsHealthy), term);
+                Check.That(Core.AcceptsProposals, term);
                 var mayGoAlone = isForever && term.Now - follower.AddedAt >= GroupPatience;
-                Assert.True(isRequested || (learner.IsPending && (!group.Any() || mayGoAlone)));
+                Check.That(isRequested || (learner.IsPending && (!group.Any() || mayGoAlone)), term);
             }
             else if (!member.IsPending)
             {
-                Assert.True(term.Now - follower.AddedAt >= learner.Timeout.TotalMilliseconds, "a promotion is not cancelled early");
+                Check.AtLeast(term.Now - follower.AddedAt, learner.Timeout.TotalMilliseconds, "a promotion is not cancelled early");
             }
             else if (term.IsSettled && Core.AcceptsProposals)
             {
                 follower.PendingSince ??= term.Now;
-                Assert.True(term.Now - follower.PendingSince < learner.Timeout.TotalMilliseconds, "a promotion ends with its timeout");
+                Check.That(term.Now - follower.PendingSince < learner.Timeout.TotalMilliseconds, "a promotion ends with its timeout", term);
                 var isDue = term.Now - follower.PendingSince >= GroupPatience || group.All(other => term.IsReady(term.Followers[other.Id]));
                 var isPossible = term.IsReady(follower) && term.HasMajority(term.Members, term.IsHealthy);
-                Assert.False(isDue && isPossible, "learners that have caught up are promoted");
+                Check.That(!(isDue && isPossible), "learners that have caught up are promoted", term);
             }
         }
     }
 
     public void CheckConfiguration(Effects effects)
     {
-        Assert.True(term.Reported!.Latest == term.Members && term.Reported.IsCommitted == Core.MembershipIndex <= Core.CommitIndex);
-        Assert.True(!term.IsSettled || term.Members.IsVoter(Core.Self), "a removed leader steps down");
-        Assert.True(Core.IsAsFounded == term.Members.Members.Select(member => member.Id).SequenceEqual(term.Options.Members));
+        Check.Equal(term.Members, term.Reported!.Latest);
+        Check.Equal(Core.MembershipIndex <= Core.CommitIndex, term.Reported.IsCommitted);
+        Check.That(!term.IsSettled || term.Members.IsVoter(Core.Self), "a removed leader steps down", term);
+        Check.Equal(term.Members.Members.Select(member => member.Id).SequenceEqual(term.Options.Members), Core.IsAsFounded);
         foreach (var follower in term.Followers.Values)
         {
             var isDeparting = term.Reported.Departing.Any(member => member.Id == follower.Id);
@@ -85,7 +88,7 @@ internal sealed class MemberRules(LeaderTerm term, Random random, Func<RaftInput
             if (!isOver && !follower.KnowsRemoval && known >= follower.RemovalIndex)
                 Assert.Contains(effects.Messages.OfType<Heartbeat>(), beat => beat.To == follower.Id && beat.CommitIndex == known);
             follower.KnowsRemoval |= known >= follower.RemovalIndex;
-            Assert.True(isDeparting == (!isOver && !follower.KnowsRemoval), "a removed member is kept until it can know of its removal");
+            Check.Equal((!isOver && !follower.KnowsRemoval), isDeparting, "a removed member is kept until it can know of its removal");
         }
     }
 }

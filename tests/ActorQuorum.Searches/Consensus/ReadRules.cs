@@ -14,26 +14,27 @@ internal sealed class ReadRules(LeaderTerm term, Random random, Func<RaftInput, 
 
     private RaftCore Core => term.Core;
 
-    public void Read(PlayedFollower sender)
+    public void Read(FakeFollower sender)
     {
         var witness = new ReadWitness(sender.Id, sender.Incarnation, random.Next(3));
         var isValid = witness.Term == 1 && sender.Incarnation == sender.ToldIncarnation;
         _reads[++term.LastRequest] = (term.Round, Core.CommitIndex, isValid ? sender.Id : MemberId.None);
         var isConfirmed = isValid && Core.CommitIndex > 0 && term.Counts(sender) && term.HasMajority(term.Members, f => f == sender);
         turn(new Read(term.LastRequest) { CanWait = random.OneIn(2), Witness = witness });
-        Assert.False(isConfirmed && _reads.ContainsKey(term.LastRequest), "a read needs no round if its witness completes a majority");
+        Check.That(
+            !(isConfirmed && _reads.ContainsKey(term.LastRequest)), "a read needs no round if its witness completes a majority", term);
     }
 
     public void CheckReads(Effects effects, Membership before)
     {
-        foreach (var refused in effects.Refused) Assert.False(_reads.Remove(refused.RequestId) && term.IsLeader);
+        foreach (var refused in effects.Refused) Check.That(!(_reads.Remove(refused.RequestId) && term.IsLeader), term);
         foreach (var ready in effects.Reads)
         foreach (var id in ready.RequestIds)
         {
-            Assert.True(_reads.Remove(id, out var read), "a read is answered once");
-            Assert.InRange(ready.Index, Math.Max(1, read.Committed), Core.CommitIndex);
+            Check.That(_reads.Remove(id, out var read), "a read is answered once", term);
+            Check.InRange(ready.Index, Math.Max(1, read.Committed), Core.CommitIndex);
             if (before != term.Members) continue;
-            Assert.True(term.HasMajority(term.Members, f => term.Counts(f) && (f.Round > read.Round || f.Id == read.Witness)));
+            Check.That(term.HasMajority(term.Members, f => term.Counts(f) && (f.Round > read.Round || f.Id == read.Witness)), term);
         }
     }
 }

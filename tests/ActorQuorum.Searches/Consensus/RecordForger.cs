@@ -21,7 +21,7 @@ internal sealed class RecordForger(LogHistory history, Random random)
         byte[] entry = Encode(Last + 1, history.State.Term), position = Encode(Last, LastTerm);
         for (var attempt = 0; attempt < 3; attempt++)
         {
-            CheckRefusal<StorageDamagedException>(path, history.DrawContradiction() switch
+            CheckRefusal<StorageDamagedException>(path, history.PickContradiction() switch
             {
                 { Entries: [var wrong] } => (RecordKind.Entry, [.. Encode(wrong.Index, wrong.Term), 1]),
                 { State: { } wrong } => (RecordKind.State, [.. Encode(wrong.Term, 0), 0, 0, 0, 0, 0]),
@@ -51,7 +51,7 @@ internal sealed class RecordForger(LogHistory history, Random random)
         files[path] = [.. files[path], .. BitConverter.GetBytes(body.Length), .. BitConverter.GetBytes(Crc32C.Append(crc, body)), .. body];
         var disk = SimulatedDisk.Restore(0, files);
         Assert.Throws<T>(() => WriteAheadLog.Open(disk, LogHistory.Folder, history.Options, out _));
-        Assert.True(disk.Bytes(path).SequenceEqual(files[path]), "a refused file stays as it is");
+        Check.That(disk.Bytes(path).SequenceEqual(files[path]), "a refused file stays as it is");
     }
 
     private static byte[] Encode(params long[] numbers) => [.. numbers.SelectMany(BitConverter.GetBytes)];

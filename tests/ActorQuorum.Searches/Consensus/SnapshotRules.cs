@@ -25,7 +25,7 @@ internal sealed class SnapshotRules(LeaderTerm term, Random random, Func<RaftInp
             turn(new EntryUnusable(unusable));
             pass(50);
             if (!term.IsLeader) return;
-            Assert.True(Core.Log.BaseIndex >= Math.Min(UnusableIndex, _snapshotIndex));
+            Check.AtLeast(Core.Log.BaseIndex, Math.Min(UnusableIndex, _snapshotIndex));
         }
 
         var needed = Core.Followers
@@ -37,13 +37,13 @@ internal sealed class SnapshotRules(LeaderTerm term, Random random, Func<RaftInp
         while (expected < needed && Exceeds(term.Options.TrailingEntries, term.Options.TrailingSizeBytes)) expected++;
         _snapshotIndex = index;
         turn(new SnapshotTaken(index));
-        Assert.Equal(expected, Core.Log.BaseIndex);
-        Assert.Equal(term.GetSize(expected, term.Last), Core.Log.SizeBytes);
+        Check.Equal(expected, Core.Log.BaseIndex, term);
+        Check.Equal(term.GetSize(expected, term.Last), Core.Log.SizeBytes, term);
 
         bool Exceeds(long count, long size) => index - expected > count || term.GetSize(expected, index) > size;
     }
 
-    public void EndSnapshot(PlayedFollower follower, bool canFail)
+    public void EndSnapshot(FakeFollower follower, bool canFail)
     {
         var index = follower.IncomingSnapshot!.Value;
         var progress = Core.Followers.FirstOrDefault(progress => progress.Id == follower.Id && progress.IsSnapshotting);
@@ -59,16 +59,18 @@ internal sealed class SnapshotRules(LeaderTerm term, Random random, Func<RaftInp
         if (canFail && random.OneIn(4)) return;
         var isBehind = follower.ToldIncarnation == follower.Incarnation && follower.Stored <= index && index < term.Last;
         turn(new Received(follower.Store(index, term.Now)));
-        if (progress is not null && isBehind) Assert.True(progress.IsCatchingUp, "the entries after an installed snapshot are retained");
+        if (progress is not null && isBehind) Check.That(
+            progress.IsCatchingUp, "the entries after an installed snapshot are retained", term);
     }
 
     public void CheckRequests(Effects effects)
     {
         foreach (var follower in effects.SnapshotRequests.Select(id => term.Followers[id]))
         {
-            Assert.True(follower.Acknowledged < Core.Log.BaseIndex && follower.ToldIncarnation > 0);
-            Assert.True(term.Now - follower.HeardAt < ElectionTime);
-            Assert.False(term.Now - follower.SnapshotFailedAt < ElectionTime, "a failed snapshot is not repeated at once");
+            Check.That(follower.Acknowledged < Core.Log.BaseIndex, term);
+            Check.That(follower.ToldIncarnation > 0, term);
+            Check.That(term.Now - follower.HeardAt < ElectionTime, term);
+            Check.That(!(term.Now - follower.SnapshotFailedAt < ElectionTime), "a failed snapshot is not repeated at once", term);
             follower.IncomingSnapshot = _snapshotIndex;
         }
     }

@@ -20,20 +20,20 @@ internal sealed class TenureRules(LeaderTerm term)
         (_tickedAt, _wasLate) = (term.Now, isLate);
         if (term.HasMajority(term.Members, term.IsHealthy) || term.Now < GraceEnd || term.Now - term.ElectedAt < ElectionTime)
         {
-            Assert.True(term.IsLeader, "a leader stays while it has a majority, and just after a pause");
+            Check.That(term.IsLeader, "a leader stays while it has a majority, and just after a pause", term);
             _majorityAt = term.Now;
         }
 
         if (term.Now - Math.Max(_majorityAt, PausedAt) > ElectionTime)
-            Assert.False(term.IsLeader, "a leader without a majority steps down");
+            Check.That(!term.IsLeader, "a leader without a majority steps down", term);
     }
 
     public void CheckHealth()
     {
         var voters = term.Followers.Values.Where(follower => term.Members.IsVoter(follower.Id));
         if (term.Core.AreAllVotersHealthy(term.Node.Time))
-            Assert.True(voters.All(voter => term.IsHealthy(voter) && !term.IsFarBehind(voter)));
+            Check.That(voters.All(voter => term.IsHealthy(voter) && !term.IsFarBehind(voter)), term);
         else
-            Assert.False(voters.All(term.IsReady));
+            Check.That(!voters.All(term.IsReady), term);
     }
 }

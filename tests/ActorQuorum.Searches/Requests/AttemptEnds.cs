@@ -2,12 +2,13 @@ using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Tests.Actors.Routing;
 using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Searches.Requests;
 
 /// <summary>Ends attempts in each way that a leader can, and tells their calls what to expect.</summary>
-internal sealed class AttemptEnds(Random random, RouterRig rig)
+internal sealed class AttemptEnds(Random random, RouterFixture fixture)
 {
     private static readonly (MembershipRefusal, QuorumError?)[] s_refusals =
     [
@@ -20,7 +21,7 @@ internal sealed class AttemptEnds(Random random, RouterRig rig)
         attempt.Calls.ForEach(call => call.IsUnderWay = false);
         var kind = attempt.Calls[0].Request.Kind;
         if (kind == RequestKind.Command && random.OneIn(5)) RefuseInStore(attempt);
-        else if (attempt.To != rig.Node.Self) EndAtPeer(attempt);
+        else if (attempt.To != fixture.Node.Self) EndAtPeer(attempt);
         else if (kind == RequestKind.Change) EndChange(attempt.Id, attempt.Calls[0]);
         else if (random.OneIn(3)) RefuseInCore(attempt);
         else if (kind == RequestKind.Query) Confirm(attempt);
@@ -31,14 +32,14 @@ internal sealed class AttemptEnds(Random random, RouterRig rig)
     public void SendLateNews(RoutedCall call)
     {
         var attempt = call.Latest!;
-        if (!call.IsUnderWay || attempt.To != rig.Node.Self)
+        if (!call.IsUnderWay || attempt.To != fixture.Node.Self)
         {
-            if (random.OneIn(2)) rig.End(new(attempt.Id, random.Pick(WaitEnd.Replaced, WaitEnd.Unknown), 1));
-            else rig.Refuse(attempt.Id, random.OneIn(2));
+            if (random.OneIn(2)) fixture.End(new(attempt.Id, random.Pick(WaitEnd.Replaced, WaitEnd.Unknown), 1));
+            else fixture.Refuse(attempt.Id, random.OneIn(2));
         }
         else if (random.OneIn(2))
         {
-            rig.End(new(attempt.Id, WaitEnd.Applied, 1));
+            fixture.End(new(attempt.Id, WaitEnd.Applied, 1));
         }
     }
 
@@ -47,19 +48,19 @@ internal sealed class AttemptEnds(Random random, RouterRig rig)
     {
         var attempt = call.Latest!;
         if (call.IsUnderWay && attempt.To == peer) return;
-        if (random.OneIn(3)) rig.Router.OnReply(peer, new(attempt.Id, null, QuorumError.Refused, "late"));
-        else if (random.OneIn(2)) rig.Router.OnReply(peer, new(attempt.Id, Refusal.NoSuchLease.At(1), null, null));
+        if (random.OneIn(3)) fixture.Router.OnReply(peer, new(attempt.Id, null, QuorumError.Refused, "late"));
+        else if (random.OneIn(2)) fixture.Router.OnReply(peer, new(attempt.Id, Refusal.NoSuchLease.At(1), null, null));
         else if (call is { IsInDoubt: true, Due: null }) Reply(attempt, peer);
-        else rig.Router.OnReply(peer, new(attempt.Id, new(0, null, 7, default), null, null));
+        else fixture.Router.OnReply(peer, new(attempt.Id, new(0, null, 7, default), null, null));
     }
 
     private void EndAtPeer(Attempt attempt)
     {
         if (attempt.AnswersItself && random.OneIn(4))
         {
-            if (rig.Node.IsDivergent) attempt.Calls.ForEach(call => call.OnAnswerLost());
-            var result = rig.Node.IsDivergent ? new(0, null, 7, default) : Succeed(attempt, rig.Applied);
-            rig.Router.OnOwnWriteApplied(new(attempt.Number!.Value.Number, result));
+            if (fixture.Node.IsDivergent) attempt.Calls.ForEach(call => call.OnAnswerLost());
+            var result = fixture.Node.IsDivergent ? new(0, null, 7, default) : Succeed(attempt, fixture.Applied);
+            fixture.Router.OnOwnWriteApplied(new(attempt.Number!.Value.Number, result));
         }
         else if (random.OneIn(3))
         {
@@ -75,25 +76,25 @@ internal sealed class AttemptEnds(Random random, RouterRig rig)
             var isFinal = error == QuorumError.Overloaded || (error == QuorumError.NoSpace && !isBatch);
             if (isFinal) attempt.Calls.ForEach(call => call.OnRefused(error));
             if (error == QuorumError.OutcomeUnknown) attempt.Calls.ForEach(call => call.OnAnswerLost());
-            rig.Router.OnReply(attempt.To, new(attempt.Id, null, error, "refused"));
+            fixture.Router.OnReply(attempt.To, new(attempt.Id, null, error, "refused"));
         }
     }
 
     private void Reply(Attempt attempt, MemberId from)
     {
-        var index = rig.Applied + random.Next(3);
+        var index = fixture.Applied + random.Next(3);
         var result = Succeed(attempt, index);
-        rig.Router.OnReply(from, attempt.Calls[0].IsQuery
+        fixture.Router.OnReply(from, attempt.Calls[0].IsQuery
             ? new ForwardReply(attempt.Id, null, null, null, index)
             : new(attempt.Id, result, null, null) { AppliedIndex = index });
     }
 
     private void Confirm(Attempt attempt)
     {
-        var index = rig.Applied + random.Next(3);
+        var index = fixture.Applied + random.Next(3);
         if (attempt.Calls[0].IsFromPeer) attempt.Calls[0].Expected = Call.Read;
         else Succeed(attempt, index);
-        rig.Confirm(attempt.Id, index);
+        fixture.Confirm(attempt.Id, index);
     }
 
     private void RefuseInStore(Attempt attempt)
@@ -105,8 +106,8 @@ internal sealed class AttemptEnds(Random random, RouterRig rig)
             else call.Expected = refusal == Refusal.AnswerLost && attempt.Calls.Count > 1 ? QuorumError.OutcomeUnknown : refusal.Error;
         }
 
-        if (attempt.To == rig.Node.Self) rig.End(new(attempt.Id, WaitEnd.Applied, rig.Applied, refusal.At(1)));
-        else rig.Router.OnReply(attempt.To, new(attempt.Id, refusal.At(1), null, null));
+        if (attempt.To == fixture.Node.Self) fixture.End(new(attempt.Id, WaitEnd.Applied, fixture.Applied, refusal.At(1)));
+        else fixture.Router.OnReply(attempt.To, new(attempt.Id, refusal.At(1), null, null));
     }
 
     private void RefuseInCore(Attempt attempt)
@@ -114,7 +115,7 @@ internal sealed class AttemptEnds(Random random, RouterRig rig)
         var isOverloaded = random.OneIn(2);
         if (isOverloaded) attempt.Calls.ForEach(call => call.OnRefused(QuorumError.Overloaded));
         else attempt.Calls.ForEach(call => call.OnDropped());
-        rig.Refuse(attempt.Id, isOverloaded);
+        fixture.Refuse(attempt.Id, isOverloaded);
     }
 
     private void EndEntry(Attempt attempt)
@@ -122,22 +123,22 @@ internal sealed class AttemptEnds(Random random, RouterRig rig)
         var end = random.Pick(Enum.GetValues<WaitEnd>());
         if (end == WaitEnd.Replaced) attempt.Calls.ForEach(call => call.OnDropped());
         if (end == WaitEnd.Unknown) attempt.Calls.ForEach(call => call.OnAnswerLost());
-        rig.End(new(attempt.Id, end, rig.Applied, end == WaitEnd.Applied ? Succeed(attempt, rig.Applied) : null));
+        fixture.End(new(attempt.Id, end, fixture.Applied, end == WaitEnd.Applied ? Succeed(attempt, fixture.Applied) : null));
     }
 
     private void EndChange(long id, RoutedCall call)
     {
         if (random.OneIn(4))
         {
-            call.Expected = rig.Node.Store.Revision;
-            rig.Decide(new([new(id, new([new Voter(rig.Node.Self, 1)]))], [], null));
+            call.Expected = fixture.Node.Store.Revision;
+            fixture.Decide(new([new(id, new([new Voter(fixture.Node.Self, 1)]))], [], null));
             return;
         }
 
         var (refusal, error) = random.Pick(s_refusals);
         call.Expected = error;
         if (refusal == MembershipRefusal.NotLeader) call.OnDropped();
-        rig.Decide(new([], [new(id, refusal, "refused")], null));
+        fixture.Decide(new([], [new(id, refusal, "refused")], null));
     }
 
     private CommandResult Succeed(Attempt attempt, long index)

@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Tests.Actors.Routing;
 
 namespace ActorQuorum.Searches.Requests;
 
@@ -43,6 +44,10 @@ internal sealed class RoutedCall(RequestKind kind, ReadOnlyMemory<byte> payload,
     public bool IsOpen => Expected is null && !IsCancelled;
 
     public bool IsWaiting => IsOpen && !IsUnderWay && Due is null;
+
+    public override string ToString() =>
+        $"{Request.Kind}, sent to {Latest?.To} as {Latest?.Number}, under way: {IsUnderWay}, in doubt: {IsInDoubt}, "
+        + $"from a peer: {IsFromPeer}, safe to retry: {IsSafeToRepeat}, due: {Due}";
 
     public void ExpectError(QuorumError error) => Expected = IsInDoubt ? QuorumError.OutcomeUnknown : error;
 

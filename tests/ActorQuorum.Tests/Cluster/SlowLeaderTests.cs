@@ -4,6 +4,7 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.Tests.Cluster;
 
+[Trait("Kind", "gate")]
 public sealed class SlowLeaderTests
 {
     [Theory]

@@ -14,6 +14,7 @@ using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 namespace ActorQuorum.Tests.StateMachine;
 
 [Trait("Row", "RN-2")]
+[Trait("Kind", "gate")]
 public sealed class CompactionTests
 {
     private const int Large = 30_000;

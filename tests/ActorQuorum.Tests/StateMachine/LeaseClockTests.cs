@@ -3,6 +3,7 @@ using ActorQuorum.StateMachine.Leases;
 
 namespace ActorQuorum.Tests.StateMachine;
 
+[Trait("Kind", "gate")]
 public sealed class LeaseClockTests
 {
     private readonly LeaseClock _clock = new();

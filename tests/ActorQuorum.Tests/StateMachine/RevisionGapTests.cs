@@ -15,6 +15,7 @@ using static ActorQuorum.Tests.StateMachine.StoreHelpers;
 namespace ActorQuorum.Tests.StateMachine;
 
 /// <summary>The store has the revisions 1 to 4. Most tests then skip to revision 100.</summary>
+[Trait("Kind", "gate")]
 public sealed class RevisionGapTests
 {
     private static readonly ByteString s_key = ByteString.CopyFromUtf8("k");

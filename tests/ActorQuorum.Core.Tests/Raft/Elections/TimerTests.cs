@@ -4,6 +4,7 @@ using ActorQuorum.Core.Tests.Harness;
 namespace ActorQuorum.Core.Tests.Raft.Elections;
 
 /// <summary>Election and heartbeat deadlines. After a pause, a node handles its queued messages before it times out.</summary>
+[Trait("Kind", "gate")]
 public sealed class TimerTests
 {
     [Fact]

@@ -4,6 +4,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Raft.Identity;
 
+[Trait("Kind", "gate")]
 public sealed class TroubleTests
 {
     private readonly CoreNode _node = CoreCluster.From(3, _ => new(

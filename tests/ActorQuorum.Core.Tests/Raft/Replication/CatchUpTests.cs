@@ -7,6 +7,7 @@ namespace ActorQuorum.Core.Tests.Raft.Replication;
 
 /// <summary>Catch-up traffic (entries that a majority already has) is rate limited, so that it does not delay new writes.</summary>
 [Trait("Row", "CO-9")]
+[Trait("Kind", "gate")]
 public sealed class CatchUpTests
 {
     private const int PayloadBytes = 968;

@@ -8,6 +8,7 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.Actors.Routing;
 
+[Trait("Kind", "gate")]
 public sealed class NodeActorTests
 {
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);

@@ -6,6 +6,7 @@ using ActorQuorum.Requests;
 namespace ActorQuorum.Tests.Actors.Routing;
 
 /// <summary>A follower answers a forwarded write when it has applied the entry.</summary>
+[Trait("Kind", "gate")]
 public sealed class OwnAnswerTests
 {
     private readonly NodeRig _node = new();

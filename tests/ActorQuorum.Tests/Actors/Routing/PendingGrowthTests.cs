@@ -10,6 +10,7 @@ using ActorQuorum.Tests.StateMachine.Transactions;
 namespace ActorQuorum.Tests.Actors.Routing;
 
 /// <summary>The leader's store is nearly full, and may exceed its quota by 1,000 bytes.</summary>
+[Trait("Kind", "gate")]
 public sealed class PendingGrowthTests
 {
     private readonly NodeRig _rig = new();

@@ -13,6 +13,7 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.Tests.Actors.Routing;
 
 /// <summary>Commands that arrive during a round share the next one, and puts share an entry.</summary>
+[Trait("Kind", "gate")]
 public sealed class RoundTests
 {
     private readonly NodeRig _node = new();

@@ -6,6 +6,7 @@ using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachine.Transactions;
 
+[Trait("Kind", "gate")]
 public sealed class RequestCostTests
 {
     private const int KeyCount = 10_000;

@@ -1,0 +1,224 @@
+using System.Text;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.StateMachine.Transactions;
+using ActorQuorum.Tests.Values;
+using Microsoft.Extensions.Time.Testing;
+
+namespace ActorQuorum.Searches.Commands;
+
+/// <summary>
+/// Watches open, read, wait and close between writes, compactions and late turns of the dispatcher. Each must get exactly its changes,
+/// never sleep through one, and end only for a reason.
+/// </summary>
+internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keepsHistory)
+{
+    private static readonly string[] s_keys = ["a", "aa", "ab", "b", "ba", "c"];
+
+    private readonly ValueRig _fixture = IndexRig.Create();
+    private readonly FakeTimeProvider _time = new();
+    private readonly Queue<Action> _turns = [];
+    private readonly List<Watcher> _watchers = [];
+    private readonly List<Event> _events = [];
+    private readonly HashSet<string> _live = [];
+    private readonly HashSet<long> _skipped = [];
+
+    private KeyValueStore Store => _fixture.Store;
+
+    private WatchHub Hub => Store.Watches;
+
+    [SearchKind("watch-wake-ups", seeds: 8)]
+    public static void A_watch_gets_exactly_its_changes_and_never_sleeps_through_one(ulong seed) =>
+        new WatchWakeUps(new((int)seed), seed % 2 == 0, seed % 4 < 2).Run();
+
+    private static Event ToEvent(KeyVersion change) => new(change.ModRevision, Encoding.UTF8.GetString(change.Key), change.IsLive);
+
+    private void Run()
+    {
+        Hub.Run = _turns.Enqueue;
+        if (!keepsHistory) Hub.RetainedBytes = 0;
+        for (var step = 0; step < 2500; step++)
+        {
+            if (_watchers.Count <= random.Next(step % 500 < 250 ? 2 : 8)) Open();
+            var watcher = random.Pick(_watchers);
+            if (random.OneIn(15)) Close(watcher);
+            else if (random.OneIn(6)) CheckProgress(watcher);
+            else if (!watcher.IsAsleep) Read(watcher);
+            if (random.OneIn(4)) Write();
+            if (random.OneIn(6)) RunTurns();
+            if (random.OneIn(15)) DoUpkeep();
+            Hub.Count.ShouldBe(_watchers.Count);
+            Hub.Holds.Oldest.ShouldBe(_watchers.Select(next => next.Held).Append(long.MaxValue).Min());
+        }
+
+        Hub.Stop();
+        CheckAllEnd();
+        for (var i = 0; i < 20; i++) Store.Compactions.FreeBatch();
+        Store.Index.History.Oldest.ShouldBeGreaterThanOrEqualTo(Store.Compacted);
+    }
+
+    private void Open()
+    {
+        var key = random.Pick(s_keys);
+        var range = random.Pick(StoreRange.Of(key), StoreRange.StartingWith(key), StoreRange.Between(key, random.Pick("cc", "e")));
+        var options = new WatchOptions(range.Interval) { SkipsPuts = random.OneIn(6), SkipsDeletes = random.OneIn(6) };
+        var from = random.OneIn(2) ? 0 : Math.Max(1, Store.Revision + random.Next(-15, 6));
+        var watcher = new Watcher(from, $"{key} {new Bytes(range.Interval.RangeEnd)} {options.SkipsPuts} {options.SkipsDeletes}");
+        watcher.Next = from > 0 ? from : Store.Revision + 1;
+        watcher.IsLate = watcher.Next < Store.Compacted;
+        watcher.Watch = Hub.Open(options, from, watcher.Wake);
+        if (random.OneIn(5))
+        {
+            watcher.Held = watcher.Next - 1;
+            watcher.Hold = Hub.Holds.Begin(watcher.Held, _time);
+        }
+
+        // Watches with equal options share their answers.
+        foreach (var other in _watchers) options.Equals(other.Watch.Options).ShouldBe(watcher.Name == other.Name);
+        _watchers.Add(watcher);
+    }
+
+    private void Close(Watcher watcher)
+    {
+        watcher.Hold?.Dispose();
+        watcher.IsAsleep = false;
+        for (var times = random.Next(1, 3); times > 0; times--) watcher.Watch.Dispose();
+        (watcher.Watch.Read([], 1, 1), watcher.Watch.TryWait()).ShouldBe((WatchState.Closed, false));
+        _watchers.Remove(watcher);
+    }
+
+    private void Write()
+    {
+        var unwatched = random.OneIn(60) ? random.Pick(300, 300, 600, 4200) : 0;
+        var operations = Enumerable.Range(0, unwatched).Select(number => Txns.Put($"{number}")).ToList();
+        foreach (var key in s_keys.Where(_ => random.OneIn(3)))
+        {
+            var isPut = _live.Add(key) || random.OneIn(2);
+            if (!isPut) _live.Remove(key);
+            operations.Add(isPut ? Txns.Put(key) : Txns.Delete(key));
+            _events.Add(new(Store.Revision + 1, key, isPut));
+        }
+
+        _fixture.Apply(Drive.Encode(Txns.Nested([.. operations])))!.Error.ShouldBeNull();
+    }
+
+    private List<Event> FindUnread(Watcher watcher)
+    {
+        var options = watcher.Watch.Options;
+        return _events.FindAll(next => next.Revision >= watcher.Next && options.Keys.Contains(Encoding.UTF8.GetBytes(next.Key))
+            && !(next.IsPut ? options.SkipsPuts : options.SkipsDeletes));
+    }
+
+    private void Read(Watcher watcher)
+    {
+        var watch = watcher.Watch;
+        var limits = random.Pick<WatchLimits>(new(1, 1000), new(1000, 1), new(1000, 1000), new(1, 1000, MaxListed: 2));
+        List<KeyVersion> changes = [];
+        var state = watch.TryReadAtOnce(changes, limits) ?? watch.Read(changes, limits.MaxChanges, limits.MaxBytes, limits.MaxListed);
+        var mustEnd = watcher.IsLate || _skipped.Contains(watcher.From);
+        var mayEnd = !keepsHistory && watcher.Held == long.MaxValue && watcher.Next < Store.Compacted;
+        if (mustEnd || (mayEnd && state == WatchState.Compacted))
+        {
+            (state, changes.Count, _skipped.Contains(watch.CompactedRevision)).ShouldBe((WatchState.Compacted, 0, false));
+            watch.CompactedRevision.ShouldBeInRange(Math.Max(Store.Compacted, watcher.From + 1), Store.Revision);
+            if (mustEnd) watch.FindEnd().ShouldBe(state);
+            else Should.Throw<ValueUnavailableException>(() => watch.ReadRevision(watch.Next).ToList());
+            Close(watcher);
+            return;
+        }
+
+        state.ShouldBeOneOf(WatchState.UpToDate, WatchState.Behind);
+        changes.Count.ShouldBeLessThanOrEqualTo(limits.MaxListed);
+        if (changes.Count == limits.MaxListed) changes = [.. watch.Copy().ReadRevision(changes[0].ModRevision)];
+        if (limits.MaxChanges == 1 || limits.MaxBytes == 1) changes.DistinctBy(change => change.ModRevision).Count().ShouldBeLessThan(2);
+        changes.ConvertAll(ToEvent).ShouldBe(FindUnread(watcher).FindAll(next => next.Revision < watch.Next));
+        watch.Next.ShouldBeGreaterThan(state == WatchState.UpToDate ? Store.Revision : watcher.Next);
+        watcher.Next = watch.Next;
+        if (state != WatchState.UpToDate) return;
+
+        if (random.OneIn(5)) Write();
+        if (random.OneIn(3)) RunTurns();
+        watcher.IsAsleep = watch.TryWait();
+        (watcher.IsAsleep || watcher.Next <= Store.Revision).ShouldBeTrue("a watch with nothing to read may not wait");
+    }
+
+    private void CheckProgress(Watcher watcher)
+    {
+        Hub.GetProgress(watcher.Watch).ShouldBe(watcher.IsAsleep ? Store.Revision : null);
+        if (watcher.IsAsleep) FindUnread(watcher).ShouldBeEmpty();
+    }
+
+    private void RunTurns()
+    {
+        _turns.Count.ShouldBeLessThan(2);
+        while (_turns.TryDequeue(out var turn)) turn();
+        foreach (var watcher in _watchers.Where(watcher => watcher.IsAsleep))
+        {
+            (FindUnread(watcher).Count, _skipped.Contains(watcher.From)).ShouldBe((0, false));
+            watcher.Next = Math.Max(watcher.Next, Store.Revision + 1);
+        }
+    }
+
+    private void DoUpkeep()
+    {
+        var before = Store.Revision;
+        switch (random.Next(12))
+        {
+            case 0:
+                _fixture.Apply(SkipCommand.Encode(new(before + 5, Fallback: 2)));
+                for (var revision = before + 1; revision < Store.Revision; revision++) _skipped.Add(revision);
+                break;
+            case 1:
+                _time.Advance(TimeSpan.FromSeconds(30));
+                _watchers.ForEach(watcher => watcher.Held = long.MaxValue);
+                break;
+            case 2:
+                Hub.SetSuspended(true);
+                Open();
+                CheckAllEnd();
+                Hub.SetSuspended(false);
+                break;
+            case 3 or 4 when hasIndexFiles:
+                Write();
+                if (random.OneIn(2)) Store.Files.SealIndex();
+                else _fixture.Flush();
+                if (random.OneIn(5)) _fixture.Merge();
+                break;
+            default: _fixture.Apply(StoredText.Compact(Math.Max(1, before - random.Pick(0, 0, 10)))); break;
+        }
+    }
+
+    private void CheckAllEnd()
+    {
+        foreach (var watcher in _watchers.ToList())
+        {
+            (watcher.IsAsleep, watcher.Watch.Read([], 1, 1), watcher.Watch.TryWait()).ShouldBe((false, WatchState.Closed, false));
+            Close(watcher);
+        }
+    }
+
+    private sealed record Event(long Revision, string Key, bool IsPut);
+
+    private sealed record Watcher(long From, string Name)
+    {
+        public Watch Watch { get; set; } = null!;
+        public IDisposable? Hold { get; set; }
+        public long Held { get; set; } = long.MaxValue;
+        public long Next { get; set; }
+        public bool IsLate { get; set; }
+        public bool IsAsleep { get; set; }
+
+        public void Wake()
+        {
+            IsAsleep.ShouldBeTrue("only a waiting watch may be woken");
+            IsAsleep = false;
+        }
+    }
+}

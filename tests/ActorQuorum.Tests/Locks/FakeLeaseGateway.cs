@@ -1,0 +1,32 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Tests.Locks;
+
+/// <summary>A store that has only leases, and answers at once.</summary>
+/// <param name="answers">Gets each request's kind, and whether it avoids the pool. It returns false to lose the request.</param>
+internal sealed class FakeLeaseGateway(Func<CommandKind, bool, bool> answers) : IStoreGateway
+{
+    public QuorumException? Outage { get; init; }
+
+    /// <summary>Delivers an answer that avoids the pool. It can do so later.</summary>
+    public Action<Action> Deliver { get; init; } = deliver => deliver();
+
+    public void AskWithoutPool(UrgentQuery query)
+    {
+        var answer = Answer(query.Query, avoidsPool: true);
+        Deliver(() => query.Done(answer));
+    }
+
+    public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        Answer(command, avoidsPool: false) ?? throw new QuorumException(QuorumError.TimedOut, "no answer");
+
+    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        ProposeAsync(query, cancellationToken);
+
+    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+        throw new NotSupportedException();
+
+    private CommandResult? Answer(ReadOnlyMemory<byte> request, bool avoidsPool) =>
+        Command.TryDecode(request, out var kind, out _) && answers(kind, avoidsPool) ? new(0, null, 1, default) : null;
+}

@@ -1,0 +1,53 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Tests.Locks;
+
+/// <summary>Lets a test act before and after each request of a client, and counts the client's watches.</summary>
+internal sealed class HookedGateway(IStoreGateway inner) : IStoreGateway
+{
+    public Func<CommandKind, CancellationToken, Task>? BeforeAsync { get; set; }
+
+    public Func<CommandKind, CancellationToken, Task>? AfterAsync { get; set; }
+
+    public Func<CancellationToken, Task>? BeforeWatchAsync { get; set; }
+
+    public ClusterStay? Stay { get; set; }
+
+    public int Requests { get; private set; }
+
+    public int OpenWatches { get; private set; }
+
+    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        SendAsync(command, () => inner.ProposeAsync(command, cancellationToken), cancellationToken);
+
+    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        SendAsync(query, () => inner.QueryAsync(query, consistency, cancellationToken), cancellationToken);
+
+    public async IAsyncEnumerable<StoreChanges> WatchAsync(
+        KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        OpenWatches++;
+        try
+        {
+            if (BeforeWatchAsync is not null) await BeforeWatchAsync(cancellationToken);
+            await foreach (var changes in inner.WatchAsync(keys, fromRevision, cancellationToken)) yield return changes;
+        }
+        finally
+        {
+            OpenWatches--;
+        }
+    }
+
+    private async Task<CommandResult> SendAsync(ReadOnlyMemory<byte> request, Func<Task<CommandResult>> send, CancellationToken stop)
+    {
+        (++Requests).ShouldBeLessThan(1000, "the requests do not end");
+        Command.TryDecode(request, out var kind, out _).ShouldBeTrue();
+        if (BeforeAsync is not null) await BeforeAsync(kind, stop);
+        stop.ThrowIfCancellationRequested();
+        var result = await send();
+        if (AfterAsync is not null) await AfterAsync(kind, stop);
+        return result;
+    }
+}
