@@ -1,7 +1,7 @@
 #!/usr/bin/env pwsh
 # Usage: ./build.ps1 [restore|build|test|test-slow|pack|docs|release]
 #        ./build.ps1 publish [native, or a runtime identifier, such as linux-arm64; default: this machine's]
-#        ./build.ps1 prove [names of proofs in docs/internals/proof.md; default: all long runs] [no-build]
+#        ./build.ps1 prove [names of runs in docs/internals/soak-tests.md and proof.md; default: all long runs] [no-build]
 #        ./build.ps1 prove pressure [seed=FIRST] [seeds=COUNT] [minutes=30] [aq=PATH]
 #        ./build.ps1 prove power [seed=1] [cuts=200] [aq=PATH]
 #        ./build.ps1 run [arguments of aq; default: cluster]

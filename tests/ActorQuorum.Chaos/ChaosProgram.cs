@@ -9,7 +9,7 @@ using ActorQuorum.Chaos.Pressure;
 
 namespace ActorQuorum.Chaos;
 
-/// <summary>Partitions, pauses, kills and loads real processes, and checks what they did (docs/internals/proof.md).</summary>
+/// <summary>Partitions, pauses, kills and loads real processes, and checks what they did (docs/internals/soak-tests.md).</summary>
 internal static class ChaosProgram
 {
     private const string Usage = """

@@ -4,7 +4,7 @@ using ActorQuorum.Chaos.Histories;
 
 namespace ActorQuorum.Chaos.Banking;
 
-/// <summary>Injects faults into samples/Bank while money is moving, and then checks every balance (docs/internals/proof.md).</summary>
+/// <summary>Injects faults into samples/Bank while money is moving, and then checks every balance (docs/internals/soak-tests.md).</summary>
 internal sealed class BankRun(BankProcesses bank, BankClient client, Random random)
 {
     private const double LimitSeconds = 300;

@@ -4,7 +4,7 @@ namespace ActorQuorum.Chaos.Platforms;
 
 /// <summary>
 /// Takes a cluster of three through its life, with n1 and perhaps the others on another platform
-/// (docs/internals/proof.md, "Other platforms"). Each step ends with a check of all data.
+/// (docs/internals/soak-tests.md, "Other platforms"). Each step ends with a check of all data.
 /// </summary>
 internal sealed class EmulatedProof : IDisposable
 {

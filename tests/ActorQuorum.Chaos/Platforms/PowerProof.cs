@@ -1,6 +1,6 @@
 namespace ActorQuorum.Chaos.Platforms;
 
-/// <summary>Cuts the power of one and of three nodes, on ext4 and XFS (docs/internals/proof.md, "Power cuts").</summary>
+/// <summary>Cuts the power of one and of three nodes, on ext4 and XFS (docs/internals/soak-tests.md, "Power cuts").</summary>
 internal sealed class PowerProof(string directory, string program, int seed)
 {
     private const int ControlCuts = 3;

@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace ActorQuorum.Chaos.Pressure;
 
-/// <summary>Runs seeds one after another, and prints their results (docs/internals/proof.md, "Pressure").</summary>
+/// <summary>Runs seeds one after another, and prints their results (docs/internals/soak-tests.md, "Pressure").</summary>
 internal sealed class PressureProof(string directory, string program)
 {
     private const int LogLines = 12;

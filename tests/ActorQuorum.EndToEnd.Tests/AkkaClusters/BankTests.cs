@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.AkkaClusters;
 
-/// <summary>The short run of docs/internals/proof.md, and its checks.</summary>
+/// <summary>The short run of docs/internals/soak-tests.md, and its checks.</summary>
 public sealed class BankTests(ITestOutputHelper output)
 {
     [SkippableFact]

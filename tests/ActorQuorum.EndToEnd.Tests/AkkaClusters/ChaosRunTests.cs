@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.AkkaClusters;
 
-/// <summary>The short run of docs/internals/proof.md.</summary>
+/// <summary>The short run of docs/internals/soak-tests.md.</summary>
 public sealed class ChaosRunTests(ITestOutputHelper output)
 {
     [SkippableFact]
