@@ -18,13 +18,13 @@ public sealed class IndexRepairTests
     [Trait("Length", "medium")]
     public void One_damaged_block_costs_about_its_own_keys()
     {
-        var rig = new DamagedCluster(seed: 1);
+        var fixture = new DamagedCluster(seed: 1);
 
-        DamageKey(rig.Leader, 150);
+        DamageKey(fixture.Leader, 150);
 
-        rig.ShouldHeal();
-        (rig.Replies, rig.SnapshotMessages).ShouldBe((1, 0));
-        rig.RepairBytes.ShouldBeInRange(100, 2000, "the store has about 20,000 bytes");
+        fixture.ShouldHeal();
+        (fixture.Replies, fixture.SnapshotMessages).ShouldBe((1, 0));
+        fixture.RepairBytes.ShouldBeInRange(100, 2000, "the store has about 20,000 bytes");
     }
 
     [Theory]
@@ -35,9 +35,9 @@ public sealed class IndexRepairTests
     [InlineData("leases")]
     public void A_sole_member_repairs_the_parts_of_a_file_that_its_keys_determine(string part)
     {
-        var rig = new DamagedCluster(seed: 2, nodes: 1);
-        var keys = HashKeys(rig.Leader);
-        var file = GetLayers(rig.Leader).Files.Last(file => file.HasLeases);
+        var fixture = new DamagedCluster(seed: 2, nodes: 1);
+        var keys = HashKeys(fixture.Leader);
+        var file = GetLayers(fixture.Leader).Files.Last(file => file.HasLeases);
         var offset = part switch
         {
             "header" => 3,
@@ -46,11 +46,11 @@ public sealed class IndexRepairTests
             _ => file.Summary.Roots[3].Offset,
         };
 
-        Damage(rig.Leader, file, offset);
+        Damage(fixture.Leader, file, offset);
 
-        rig.ShouldHeal();
-        HashKeys(rig.Leader).ShouldBe(keys);
-        rig.Logger.Has("backup").ShouldBeFalse();
+        fixture.ShouldHeal();
+        HashKeys(fixture.Leader).ShouldBe(keys);
+        fixture.Logger.Has("backup").ShouldBeFalse();
     }
 
     [Theory]
@@ -59,17 +59,17 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void A_missing_file_is_replaced_without_a_snapshot(int seed)
     {
-        var rig = new DamagedCluster(seed);
-        var node = rig.Cluster["n2"];
-        var path = GetPath(ChooseFile(rig, node));
-        rig.Cluster.Crash(node);
+        var fixture = new DamagedCluster(seed);
+        var node = fixture.Cluster["n2"];
+        var path = GetPath(ChooseFile(fixture, node));
+        fixture.Cluster.Crash(node);
         node.Disk.Unlink(path);
         node.Values.RecordDamage(path);
 
-        rig.Cluster.Restart(node);
+        fixture.Cluster.Restart(node);
 
-        rig.ShouldHeal();
-        rig.SnapshotMessages.ShouldBe(0);
+        fixture.ShouldHeal();
+        fixture.SnapshotMessages.ShouldBe(0);
     }
 
     [Theory]
@@ -79,14 +79,14 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void Several_damaged_places_of_one_member_are_repaired_without_a_snapshot(int seed)
     {
-        var rig = new DamagedCluster(seed);
-        rig.RevokeLease();
-        rig.Cluster.RunFor(TimeSpan.FromSeconds(1));
+        var fixture = new DamagedCluster(seed);
+        fixture.RevokeLease();
+        fixture.Cluster.RunFor(TimeSpan.FromSeconds(1));
 
-        for (var i = 0; i < 6; i++) DamageAnywhere(rig, rig.Cluster["n2"]);
+        for (var i = 0; i < 6; i++) DamageAnywhere(fixture, fixture.Cluster["n2"]);
 
-        rig.ShouldHeal();
-        rig.SnapshotMessages.ShouldBe(0);
+        fixture.ShouldHeal();
+        fixture.SnapshotMessages.ShouldBe(0);
     }
 
     [Theory]
@@ -95,35 +95,35 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void Members_that_are_all_damaged_at_different_places_repair_each_other(int seed)
     {
-        var rig = new DamagedCluster(seed);
-        var keys = HashKeys(rig.Leader);
+        var fixture = new DamagedCluster(seed);
+        var keys = HashKeys(fixture.Leader);
 
-        for (var i = 0; i < 3; i++) DamageKey(rig.Cluster.Nodes[i], (100 * i) + (10 * rig.Random.Next(10)));
+        for (var i = 0; i < 3; i++) DamageKey(fixture.Cluster.Nodes[i], (100 * i) + (10 * fixture.Random.Next(10)));
 
-        rig.ShouldHeal();
-        HashKeys(rig.Leader).ShouldBe(keys);
-        rig.SnapshotMessages.ShouldBe(0);
+        fixture.ShouldHeal();
+        HashKeys(fixture.Leader).ShouldBe(keys);
+        fixture.SnapshotMessages.ShouldBe(0);
     }
 
     [Fact]
     [Trait("Length", "long")]
     public void A_range_comes_in_parts_if_each_other_member_lacks_some_of_it()
     {
-        var rig = new DamagedCluster(seed: 1);
-        var node = rig.Cluster["n1"];
+        var fixture = new DamagedCluster(seed: 1);
+        var node = fixture.Cluster["n1"];
         var file = GetLayers(node).Files.MaxBy(file => ListUnchangedKeys(file).Count)!;
         var numbers = ListUnchangedKeys(file);
-        rig.Cluster.Drop(message => message is { Kind: nameof(IndexRangeRequest), From: not "n1" });
-        DamageKey(rig.Cluster["n2"], numbers[0]);
-        DamageKey(rig.Cluster["n3"], numbers[^1]);
-        rig.Cluster.RunUntil(() => node.Actors!.View.Problems.Published.Count == 2, "the others report their damage");
+        fixture.Cluster.Drop(message => message is { Kind: nameof(IndexRangeRequest), From: not "n1" });
+        DamageKey(fixture.Cluster["n2"], numbers[0]);
+        DamageKey(fixture.Cluster["n3"], numbers[^1]);
+        fixture.Cluster.RunUntil(() => node.Actors!.View.Problems.Published.Count == 2, "the others report their damage");
 
         Damage(node, file, file.Summary.Roots[0].Offset);
 
-        rig.Cluster.RunUntil(() => !node.Values.HasDamagedIndex, "the first member is repaired");
-        rig.SnapshotMessages.ShouldBe(0);
-        rig.Cluster.Drop(null);
-        rig.ShouldHeal();
+        fixture.Cluster.RunUntil(() => !node.Values.HasDamagedIndex, "the first member is repaired");
+        fixture.SnapshotMessages.ShouldBe(0);
+        fixture.Cluster.Drop(null);
+        fixture.ShouldHeal();
     }
 
     [Theory]
@@ -132,16 +132,16 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void Damage_under_a_removal_does_not_bring_its_keys_back(int seed)
     {
-        var rig = new DamagedCluster(seed);
-        var node = rig.Cluster["n2"];
-        rig.RevokeLease();
-        rig.Cluster.RunUntil(() => GetLayers(node).HasRemovals, "the index has a removal");
+        var fixture = new DamagedCluster(seed);
+        var node = fixture.Cluster["n2"];
+        fixture.RevokeLease();
+        fixture.Cluster.RunUntil(() => GetLayers(node).HasRemovals, "the index has a removal");
 
-        DamageKey(node, 10 * rig.Random.Next(30));
+        DamageKey(node, 10 * fixture.Random.Next(30));
         GetLayers(node).FindDamaged().ShouldNotBeNull();
 
-        rig.ShouldHeal();
-        rig.SnapshotMessages.ShouldBe(0);
+        fixture.ShouldHeal();
+        fixture.SnapshotMessages.ShouldBe(0);
     }
 
     [Theory]
@@ -150,19 +150,19 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void Damage_in_an_unfinished_merge_is_repaired(int seed)
     {
-        var rig = new DamagedCluster(seed, rateBytes: 20_000);
-        var node = rig.Cluster["n2"];
-        for (var i = 0; i < 500 && FindMerge() is null; i++) rig.Change();
+        var fixture = new DamagedCluster(seed, rateBytes: 20_000);
+        var node = fixture.Cluster["n2"];
+        for (var i = 0; i < 500 && FindMerge() is null; i++) fixture.Change();
         var output = FindMerge().ShouldNotBeNull();
         var layers = GetLayers(node).All.SkipWhile(layer => layer != output).Take(output.PendingInputs + 1);
         var files = layers.OfType<FileRun>().Where(run => !run.Files.IsEmpty).Select(run => run.Files[0]).ToList();
-        var file = files[rig.Random.Next(files.Count)];
+        var file = files[fixture.Random.Next(files.Count)];
 
-        Damage(node, file, rig.Random.NextInt64(file.Summary.SizeBytes));
+        Damage(node, file, fixture.Random.NextInt64(file.Summary.SizeBytes));
         GetLayers(node).FindDamaged().ShouldNotBeNull();
 
-        rig.ShouldHeal();
-        rig.SnapshotMessages.ShouldBe(0);
+        fixture.ShouldHeal();
+        fixture.SnapshotMessages.ShouldBe(0);
 
         FileRun? FindMerge() => GetLayers(node).All.OfType<FileRun>().FirstOrDefault(run => run.PendingInputs > 0);
     }
@@ -173,23 +173,23 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void Writes_a_compaction_and_a_crash_during_a_repair_do_no_harm(int seed)
     {
-        var rig = new DamagedCluster(seed) { ReplyDelay = TimeSpan.FromMilliseconds(300) };
-        var node = rig.Cluster.Nodes.First(node => node != rig.Leader);
-        DamageKey(node, 10 * rig.Random.Next(30));
-        rig.Cluster.RunUntil(() => rig.Replies > 0, "a range is on its way");
+        var fixture = new DamagedCluster(seed) { ReplyDelay = TimeSpan.FromMilliseconds(300) };
+        var node = fixture.Cluster.Nodes.First(node => node != fixture.Leader);
+        DamageKey(node, 10 * fixture.Random.Next(30));
+        fixture.Cluster.RunUntil(() => fixture.Replies > 0, "a range is on its way");
 
-        for (var i = 0; i < 5; i++) rig.Change();
-        if (seed % 2 == 0) rig.Finish(rig.Cluster.Compact(rig.Leader, rig.Leader.Revision));
-        rig.Cluster.RunFor(TimeSpan.FromMilliseconds(rig.Random.Next(400)));
+        for (var i = 0; i < 5; i++) fixture.Change();
+        if (seed % 2 == 0) fixture.Finish(fixture.Cluster.Compact(fixture.Leader, fixture.Leader.Revision));
+        fixture.Cluster.RunFor(TimeSpan.FromMilliseconds(fixture.Random.Next(400)));
         if (seed % 4 < 3)
         {
-            rig.Cluster.Crash(node);
-            rig.Cluster.Restart(node);
+            fixture.Cluster.Crash(node);
+            fixture.Cluster.Restart(node);
         }
 
-        for (var i = 0; i < 5; i++) rig.Change();
+        for (var i = 0; i < 5; i++) fixture.Change();
 
-        rig.ShouldHeal();
+        fixture.ShouldHeal();
     }
 
     [Theory]
@@ -198,36 +198,37 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void A_repair_survives_a_second_fault_while_its_keys_are_in_flight(int seed)
     {
-        var rig = new DamagedCluster(seed) { ReplyDelay = TimeSpan.FromMilliseconds(300) };
-        var node = rig.Cluster["n2"];
-        var donor = rig.Cluster["n1"];
-        var keys = HashKeys(rig.Leader);
-        var number = 10 * rig.Random.Next(30);
+        var fixture = new DamagedCluster(seed) { ReplyDelay = TimeSpan.FromMilliseconds(300) };
+        var node = fixture.Cluster["n2"];
+        var donor = fixture.Cluster["n1"];
+        var keys = HashKeys(fixture.Leader);
+        var number = 10 * fixture.Random.Next(30);
         DamageKey(node, number);
-        rig.Cluster.RunUntil(() => rig.Replies > 0, "a range is on its way");
+        fixture.Cluster.RunUntil(() => fixture.Replies > 0, "a range is on its way");
 
         switch (seed % 5)
         {
-            case 0: DamageAnywhere(rig, node); break;
+            case 0: DamageAnywhere(fixture, node); break;
             case 1: DamageKey(node, (number + 150) % Keys); break;
             case 2: DamageKey(donor, number); break;
-            case 3: rig.Cluster.FillDisk(node, freeBytes: 0); break;
-            default: rig.Cluster.Isolate(node); break;
+            case 3: fixture.Cluster.FillDisk(node, freeBytes: 0); break;
+            default: fixture.Cluster.Isolate(node); break;
         }
 
-        rig.Cluster.RunFor(TimeSpan.FromMilliseconds(rig.Random.Next(400, 4000)));
-        rig.Cluster.FillDisk(node, long.MaxValue);
-        rig.Cluster.Heal();
+        fixture.Cluster.RunFor(TimeSpan.FromMilliseconds(fixture.Random.Next(400, 4000)));
+        fixture.Cluster.FillDisk(node, long.MaxValue);
+        fixture.Cluster.Heal();
 
         // A node stops when its log cannot grow, and asks the operator to free space and start it again.
-        if (seed % 5 == 3 && !node.IsRunning)
+        if (node.Failure is { } failure)
         {
-            rig.Cluster.Crash(node);
-            rig.Cluster.Restart(node);
+            failure.Message.ShouldContain(".wal cannot grow");
+            fixture.Cluster.Crash(node);
+            fixture.Cluster.Restart(node);
         }
 
-        rig.ShouldHeal();
-        HashKeys(rig.Leader).ShouldBe(keys, "the repair must not change any key");
+        fixture.ShouldHeal();
+        HashKeys(fixture.Leader).ShouldBe(keys, "the repair must not change any key");
     }
 
     [Theory]
@@ -236,31 +237,31 @@ public sealed class IndexRepairTests
     [InlineData(3)]
     public void Members_that_have_all_lost_the_same_keys_say_so_and_promise_no_repair(int nodes)
     {
-        var rig = new DamagedCluster(seed: 3, nodes);
+        var fixture = new DamagedCluster(seed: 3, nodes);
 
-        foreach (var node in rig.Cluster.Nodes) DamageKey(node, 150);
+        foreach (var node in fixture.Cluster.Nodes) DamageKey(node, 150);
 
-        rig.Cluster.RunUntil(() => rig.Cluster.Nodes.All(AdvisesRecovery), "all members advise a recovery", 30);
-        var errors = rig.Logger.Errors.Count;
-        rig.Cluster.RunFor(TimeSpan.FromSeconds(30));
-        rig.Cluster.Nodes.ShouldAllBe(node => AdvisesRecovery(node));
-        rig.Logger.Errors.Count.ShouldBe(errors);
-        rig.Logger.Errors.Count(line => line.Contains("aq recover", StringComparison.Ordinal)).ShouldBe(nodes);
-        rig.Finish(rig.Cluster.Get(rig.Leader, GetKey(0)));
+        fixture.Cluster.RunUntil(() => fixture.Cluster.Nodes.All(AdvisesRecovery), "all members advise a recovery", 30);
+        var errors = fixture.Logger.Errors.Count;
+        fixture.Cluster.RunFor(TimeSpan.FromSeconds(30));
+        fixture.Cluster.Nodes.ShouldAllBe(node => AdvisesRecovery(node));
+        fixture.Logger.Errors.Count.ShouldBe(errors);
+        fixture.Logger.Errors.Count(line => line.Contains("aq recover", StringComparison.Ordinal)).ShouldBe(nodes);
+        fixture.Finish(fixture.Cluster.Get(fixture.Leader, GetKey(0)));
     }
 
     [Fact]
     [Trait("Length", "long")]
     public void Damage_that_no_member_can_repair_does_not_hold_up_other_repairs()
     {
-        var rig = new DamagedCluster(seed: 3);
-        var node = rig.Leader;
-        foreach (var member in rig.Cluster.Nodes) DamageKey(member, 20);
+        var fixture = new DamagedCluster(seed: 3);
+        var node = fixture.Leader;
+        foreach (var member in fixture.Cluster.Nodes) DamageKey(member, 20);
 
         DamageKey(node, 280);
 
-        rig.Cluster.RunFor(TimeSpan.FromSeconds(30));
-        rig.Finish(rig.Cluster.Get(node, GetKey(280)));
+        fixture.Cluster.RunFor(TimeSpan.FromSeconds(30));
+        fixture.Finish(fixture.Cluster.Get(node, GetKey(280)));
     }
 
     private static bool AdvisesRecovery(SimulatedNode node) =>
@@ -272,15 +273,15 @@ public sealed class IndexRepairTests
             .Where(number => number % 10 == 0 && file.Summary.GetRange().Contains(Encoding.UTF8.GetBytes(GetKey(number)))),
     ];
 
-    private static KeyFile ChooseFile(DamagedCluster rig, SimulatedNode node)
+    private static KeyFile ChooseFile(DamagedCluster fixture, SimulatedNode node)
     {
         var files = GetLayers(node).Files;
-        return files[rig.Random.Next(files.Length)];
+        return files[fixture.Random.Next(files.Length)];
     }
 
-    private static void DamageAnywhere(DamagedCluster rig, SimulatedNode node)
+    private static void DamageAnywhere(DamagedCluster fixture, SimulatedNode node)
     {
-        var file = ChooseFile(rig, node);
-        Damage(node, file, rig.Random.NextInt64(file.Summary.SizeBytes));
+        var file = ChooseFile(fixture, node);
+        Damage(node, file, fixture.Random.NextInt64(file.Summary.SizeBytes));
     }
 }
