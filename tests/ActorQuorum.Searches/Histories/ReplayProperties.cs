@@ -95,7 +95,7 @@ internal sealed class ReplayProperties(Random random, FakeJournal site, JournalR
             ("an erasure", hasNoReplay, () => _id.Erase(Cluster, isFinished: random.OneIn(2))),
             ("a restore", hasNoReplay || (to < Last && !hasGap), () => _id.LoseLastEvent(Cluster)),
         ];
-        if (to == Last) changes.Add(("another life", hasNoReplay, () => _id.Append(Cluster, "other", _numbers)));
+        if (to == Last) changes.Add(("another incarnation", hasNoReplay, () => _id.Append(Cluster, "other", _numbers)));
         if (!hasGap && (_hasMark || to < Last)) changes.Add(("another writer", true, () => _id.Append(Cluster, "other", [Last + 1])));
         return random.Pick(changes);
     }

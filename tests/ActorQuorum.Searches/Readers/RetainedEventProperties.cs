@@ -111,7 +111,7 @@ internal sealed class RetainedEventProperties(Random random)
 
         await KeptEvents.EraseAsync(Part, KeyName.Of(id), revision: 1, default);
         var (counted, spared) = await ReadAsync(tag);
-        spared.Count.ShouldBe(former.Count, "the late erasure of an earlier life deletes nothing");
+        spared.Count.ShouldBe(former.Count, "the late erasure of an earlier incarnation deletes nothing");
         await _journal.EraseAsync(id);
         var (after, kept) = await ReadAsync(tag);
         kept.Select(found => found.Offset).ShouldBe(former.Where(found => found.PersistenceId != id).Select(found => found.Offset));
