@@ -6,7 +6,7 @@ using ActorQuorum.TestKit.Cluster.Calls;
 
 namespace ActorQuorum.ClientSimulation;
 
-/// <summary>One seed: services with real clients, in surroundings that the seed draws, under faults.</summary>
+/// <summary>One seed: services with real clients, in a random environment, under faults.</summary>
 internal sealed class ClientRun
 {
     private const int Faults = 3;
@@ -32,9 +32,9 @@ internal sealed class ClientRun
     private ClientRun(ulong seed, int nodes)
     {
         _cluster = new(nodes, seed);
-        _entrance = new(_cluster, Draw(Enum.GetValues<EntranceKind>()));
+        _entrance = new(_cluster, Pick(Enum.GetValues<EntranceKind>()));
         _cluster.Servers.HasUsers = true;
-        _locks = new(Draw(Enum.GetValues<LockKind>()));
+        _locks = new(Pick(Enum.GetValues<LockKind>()));
         _excuses = new(_cluster);
         _users = new(_cluster);
     }
@@ -68,7 +68,7 @@ internal sealed class ClientRun
     private void Start()
     {
         _cluster.RunUntilLeader();
-        if (Draw([true, false])) _users.Enable();
+        if (Pick([true, false])) _users.Enable();
         _cluster.RunFor(TimeSpan.FromSeconds(2));
         AddService();
         AddService();
@@ -99,7 +99,7 @@ internal sealed class ClientRun
     {
         Start();
         var contenders = 1 << _cluster.Random.Next(7);
-        var wait = TimeSpan.FromMilliseconds(Draw([0, 0, 5]));
+        var wait = TimeSpan.FromMilliseconds(Pick([0, 0, 5]));
         var alone = Rush(1, wait);
         var together = Rush(contenders, wait);
         if (alone == 0 || 2 * together < alone)
@@ -109,11 +109,11 @@ internal sealed class ClientRun
         for (var i = 0; i < Faults; i++)
         {
             _cluster.RunFor(TimeSpan.FromMilliseconds(_cluster.Random.Next(2000)));
-            Draw<Action>([CutNode, PauseNode, CrashNode, LoseQuorum, CutClient, SlowClient, BlockPool, CloseEntrance, ChangePassword])();
+            Pick<Action>([CutNode, PauseNode, CrashNode, LoseQuorum, CutClient, SlowClient, BlockPool, CloseEntrance, ChangePassword])();
             _cluster.RunFor(s_calm);
         }
 
-        MeetStranger(Draw(Enum.GetValues<StrangerKind>()));
+        MeetStranger(Pick(Enum.GetValues<StrangerKind>()));
     }
 
     /// <summary>A second cluster takes the address of one node. Then the other nodes restart, in turn or together.</summary>
@@ -121,13 +121,13 @@ internal sealed class ClientRun
     {
         var stranger = Stranger.Start(_cluster, kind);
         var keys = CountKeys(stranger.Node);
-        var displaced = Draw(_cluster.Nodes);
+        var displaced = Pick(_cluster.Nodes);
         _cluster.TraceFault($"a second cluster ({kind}) takes the address of {displaced.Name}");
         _entrance.Strangers[displaced.Name] = stranger;
 
         // With one address, a new client has nothing to compare, and an outage beside a twin looks like a rebuilt cluster.
         var hasAllAddresses = _entrance.Kind == EntranceKind.Direct;
-        if ((hasAllAddresses || kind != StrangerKind.Twin) && Draw([true, false]))
+        if ((hasAllAddresses || kind != StrangerKind.Twin) && Pick([true, false]))
         {
             _excuses.Add(client: null, s_fault + s_return);
             Restart(_cluster.Nodes, s_fault);
@@ -153,7 +153,7 @@ internal sealed class ClientRun
         _cluster.RunFor(Excuses.MaxSearch);
     }
 
-    private T Draw<T>(IReadOnlyList<T> choices) => choices[_cluster.Random.Next(choices.Count)];
+    private T Pick<T>(IReadOnlyList<T> choices) => choices[_cluster.Random.Next(choices.Count)];
 
     private QuorumClientOptions ReadOptions() =>
         (_storm?.Options ?? _entrance.Options) with { User = _users.Name, Password = _users.Password, ReadAgain = ReadOptions };
@@ -180,7 +180,7 @@ internal sealed class ClientRun
         var until = _cluster.Now + s_rush;
         for (var i = 0; i < callers; i++)
         {
-            var (program, service) = Draw(_services);
+            var (program, service) = Pick(_services);
             program.Run(async _ => service.Start(_ => _locks.RushAsync(service, wait, until)));
         }
 
@@ -190,23 +190,23 @@ internal sealed class ClientRun
 
     private void CutNode()
     {
-        _cluster.Isolate(Draw(_cluster.Nodes));
+        _cluster.Isolate(Pick(_cluster.Nodes));
         RunDuringFault();
         _cluster.Heal();
     }
 
     private void PauseNode()
     {
-        _cluster.Pause(Draw(_cluster.Nodes), s_fault);
+        _cluster.Pause(Pick(_cluster.Nodes), s_fault);
         RunDuringFault();
     }
 
-    private void CrashNode() => Crash([Draw(_cluster.Nodes)]);
+    private void CrashNode() => Crash([Pick(_cluster.Nodes)]);
 
     private void LoseQuorum()
     {
         _excuses.Add(client: null, s_fault + s_return);
-        Crash([.. _cluster.Nodes.Except([Draw(_cluster.Nodes)])]);
+        Crash([.. _cluster.Nodes.Except([Pick(_cluster.Nodes)])]);
     }
 
     private void Crash(SimulatedNode[] nodes)
@@ -218,7 +218,7 @@ internal sealed class ClientRun
 
     private void CutClient()
     {
-        Cut(Draw(_services).Program);
+        Cut(Pick(_services).Program);
         RunDuringFault();
     }
 
@@ -231,7 +231,7 @@ internal sealed class ClientRun
 
     private void SlowClient()
     {
-        var program = Draw(_services).Program;
+        var program = Pick(_services).Program;
         _cluster.TraceFault($"slow down the link of {program.Name}");
         program.Link.MaxSlowLatency = TimeSpan.FromMilliseconds(200);
         program.Link.SlowUntil = _cluster.Now + s_fault;
@@ -241,10 +241,10 @@ internal sealed class ClientRun
     /// <summary>The service must keep its locks. If it is also cut off, it must learn of their loss in time.</summary>
     private void BlockPool()
     {
-        var program = Draw(_services).Program;
+        var program = Pick(_services).Program;
         _cluster.BlockPool(program, s_fault);
         _excuses.AddBlockedPool(program.Name, s_fault);
-        if (Draw([true, false])) Cut(program);
+        if (Pick([true, false])) Cut(program);
         _cluster.RunFor(s_fault);
     }
 
@@ -268,7 +268,7 @@ internal sealed class ClientRun
         _cluster.RunFor(before);
         var endsAt = _cluster.Now + s_fault - before;
         if (_cluster.Random.Next(3) == 0) AddService();
-        var (program, service) = Draw(_services);
+        var (program, service) = Pick(_services);
         if (_cluster.Random.Next(2) == 0) program.Run(async _ => service.Start(_leaders.RestartAsync));
         _cluster.RunFor(endsAt - _cluster.Now);
     }

@@ -1,6 +1,7 @@
 using ActorQuorum.Client.Sessions;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Tests.Clients;
 using ActorQuorum.Tests.Searches;
 using Google.Protobuf;
 using static ActorQuorum.Searches.Readers.VirtualTime;
@@ -8,22 +9,22 @@ using static ActorQuorum.Searches.Readers.VirtualTime;
 namespace ActorQuorum.Searches.Clients;
 
 /// <summary>
-/// The part of <see cref="HomeSearch"/> in which a second cluster responds beside members of the first. A client must follow a recovery
+/// Part of <see cref="ClusterAffinity"/>: a second cluster responds beside members of the first. A client must follow a recovery
 /// without an operator, and must not mistake a restore drill, a solo or a changed setting for a recovery.
 /// </summary>
-internal sealed class RecoveryScenarios(Random random, ulong seed, PlayedClient client)
+internal sealed class RecoveryScenarios(Random random, ulong seed, SessionFixture client)
 {
     private const ulong RestoredTerm = 2_000_000_000;
 
     /// <summary>The nodes in random order. The second cluster takes the address of the first node.</summary>
-    private readonly PlayedNode[] _nodes = [.. client.Nodes.OrderBy(_ => random.Next())];
-    private readonly PlayedCluster _old = client.Cluster;
-    private readonly PlayedCluster _second = new(7) { Term = RestoredTerm, Members = [1] };
+    private readonly FakeServer[] _nodes = [.. client.Nodes.OrderBy(_ => random.Next())];
+    private readonly FakeClusterState _old = client.Cluster;
+    private readonly FakeClusterState _second = new(7) { Term = RestoredTerm, Members = [1] };
 
     public static async Task RunAsync(Random random, ulong seed)
     {
         var (addresses, members) = random.Pick((2, 3), (3, 3), (3, 5), (5, 5));
-        using var client = new PlayedClient(random, addresses);
+        using var client = new SessionFixture(random, addresses);
         client.Cluster.Members = [.. Enumerable.Range(1, members).Select(member => (ulong)member)];
         client.Cluster.Term = random.Pick(1ul, RestoredTerm / 2);
         var scenarios = new RecoveryScenarios(random, seed, client);
@@ -86,7 +87,7 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, PlayedClient 
         await RequireAsync("a client starts", _old);
         client.SetAll(NodeCondition.Down);
         await KeepWritingAsync(seconds: 1);
-        var splitOff = new PlayedCluster(SoloClusterId.From(7)) { Term = RestoredTerm, Members = [1] };
+        var splitOff = new FakeClusterState(SoloClusterId.From(7)) { Term = RestoredTerm, Members = [1] };
         _nodes[0].Cluster = splitOff;
         _nodes[0].Condition = NodeCondition.Healthy;
         await KeepWritingAsync(seconds: 35);
@@ -120,7 +121,7 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, PlayedClient 
         await PassAsync(61);
         await KeepWritingAsync(seconds: 1);
         var original = client.Settings;
-        var other = new PlayedNode(_second, 1) { Condition = NodeCondition.Down };
+        var other = new FakeServer(_second, 1) { Condition = NodeCondition.Down };
         _second.Term = 1;
         client.Routes["other:2379"] = [other];
         client.Settings = ["other:2379"];
@@ -169,20 +170,21 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, PlayedClient 
     /// <summary>Returns which cluster has accepted the write, or the error.</summary>
     private async Task<string> WriteAsync()
     {
-        var rules = PlayedClient.CreateRules(Repetition.Numbered);
+        var rules = SessionFixture.CreateRules(Repetition.Numbered);
         var request = ByteString.CopyFromUtf8("write");
-        var call = client.Session.Runner.CallAsync((endpoint, options) => PlayedClient.Start(endpoint, options, request), rules, default);
+        var call = client.Session.Runner.CallAsync(
+            (endpoint, options) => SessionFixture.Start(endpoint, options, request), rules, default);
         await Task.WhenAny(call);
         return call.Exception?.InnerException?.Message ?? $"cluster {AnswerHeaders.ReadClusterId(await call)}";
     }
 
-    private async Task RequireAsync(string property, PlayedCluster cluster) =>
+    private async Task RequireAsync(string property, FakeClusterState cluster) =>
         Require(property, $"cluster {cluster.Id}", await WriteAsync());
 
     private void RequireWarning(bool expected) =>
         Require("a warning that the settings name another cluster", expected, client.Session.Home.Mismatch.Warning is not null);
 
-    private void Require<T>(string property, T expected, T actual) => Assert.True(
+    private void Require<T>(string property, T expected, T actual) => Check.That(
         Equals(expected, actual),
         $"{property} (seed {seed}, {_nodes.Length} addresses, {_old.Members.Length} members): expected {expected}, but got {actual}");
 }

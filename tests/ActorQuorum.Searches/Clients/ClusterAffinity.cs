@@ -1,35 +1,36 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
 using ActorQuorum.Etcd;
+using ActorQuorum.Tests.Clients;
 using ActorQuorum.Tests.Searches;
 using Grpc.Core;
 using static ActorQuorum.Searches.Readers.VirtualTime;
 
 namespace ActorQuorum.Searches.Clients;
 
-/// <summary>Addresses lead to other clusters, or change. A client must stay with its own, also among servers that check no mark.</summary>
-internal sealed class HomeSearch(Random random)
+/// <summary>Endpoints change, or lead to other clusters. A client must stay with its own, even if servers check no cluster ID.</summary>
+internal sealed class ClusterAffinity(Random random)
 {
     private readonly Repetition _kind = random.Pick(Enum.GetValues<Repetition>());
-    private readonly PlayedCluster _stranger = new(7) { Founding = random.Pick(0ul, 7ul) };
+    private readonly FakeClusterState _stranger = new(7) { Founding = random.Pick(0ul, 7ul) };
 
-    [SearchKind("homes", seeds: 8)]
-    public static void Run(ulong seed) => PlayedClient.Simulate(seed, async program =>
+    [SearchKind("cluster-affinity", seeds: 8)]
+    public static void A_client_stays_with_its_own_cluster(ulong seed) => SessionFixture.Simulate(seed, async program =>
     {
         for (var round = 0; round < 60; round++)
         {
-            var search = new HomeSearch(program.Random);
+            var test = new ClusterAffinity(program.Random);
             await program.Random.Pick<Func<Task>>(
-                search.ChooseAsync, search.ChooseAsync, search.ReplaceAsync, search.ReplaceDuringWriteAsync, search.ShareBalancerAsync,
-                search.RefuseListAsync, search.ChangeSettingsAsync, search.UpgradeAsync, search.LearnAddressesAsync)();
+                test.ChooseAsync, test.ChooseAsync, test.ReplaceAsync, test.ReplaceDuringWriteAsync, test.ShareBalancerAsync,
+                test.RefuseListAsync, test.ChangeSettingsAsync, test.UpgradeAsync, test.LearnAddressesAsync)();
             if (round % 3 == 0) await RecoveryScenarios.RunAsync(program.Random, seed);
         }
     });
 
     /// <summary>Both clusters run the same release.</summary>
-    private PlayedClient CreateClient(int addresses)
+    private SessionFixture CreateClient(int addresses)
     {
-        var client = new PlayedClient(random, addresses);
+        var client = new SessionFixture(random, addresses);
         if (_stranger.Founding == 0) client.Cluster.Founding = 0;
         return client;
     }
@@ -40,10 +41,10 @@ internal sealed class HomeSearch(Random random)
         using var client = CreateClient(random.Pick(2, 3, 5));
         client.Nodes[random.Next(2)].Cluster = _stranger;
         if (client.Nodes.Length == 5) client.Nodes[random.Next(2, 5)].Condition = NodeCondition.Hung;
-        var end = await client.CallAsync(PlayedClient.CreateRules(_kind, seconds: 1));
+        var end = await client.CallAsync(SessionFixture.CreateRules(_kind, seconds: 1));
         if (client.Nodes.Length == 2) end.RequireFailure(CallFailure.NoQuorum, 1.5);
         else end.RequireSuccess(0.1);
-        Assert.Equal(0, _stranger.Effects);
+        Check.Equal(0, _stranger.Effects);
     }
 
     /// <summary>A replacement gets requests only after its trial, when the stay with the first cluster has ended.</summary>
@@ -54,11 +55,11 @@ internal sealed class HomeSearch(Random random)
         await PassAsync(1.1);
         var stay = client.Session.Home.Stay;
         foreach (var node in client.Nodes) node.Cluster = _stranger;
-        var call = client.CallAsync(PlayedClient.CreateRules(_kind));
+        var call = client.CallAsync(SessionFixture.CreateRules(_kind));
         await PassAsync(1.9);
-        Assert.Equal((0, false), (_stranger.Effects, stay.HasEnded));
+        Check.Equal((0, false), (_stranger.Effects, stay.HasEnded));
         (await call).RequireSuccess(3);
-        Assert.Equal((1, true), (_stranger.Effects, stay.HasEnded));
+        Check.Equal((1, true), (_stranger.Effects, stay.HasEnded));
         Assert.InRange(client.Channels.Max(channel => channel.Started), 0, 120);
     }
 
@@ -73,11 +74,11 @@ internal sealed class HomeSearch(Random random)
             foreach (var node in client.Nodes) node.Cluster = _stranger;
             if (isSlow) client.SetAll(NodeCondition.Slow);
             if (hangs) await call.HangAsync();
-            throw PlayedNode.Reset();
+            throw FakeServer.Reset();
         };
-        var end = await client.CallAsync(PlayedClient.CreateRules(Repetition.Numbered));
+        var end = await client.CallAsync(SessionFixture.CreateRules(Repetition.Numbered));
         end.RequireFailure(CallFailure.AnswerLost, hangs || isSlow ? 10.1 : 4);
-        Assert.Equal(0, _stranger.Effects);
+        Check.Equal(0, _stranger.Effects);
     }
 
     /// <summary>The client's cluster still has one of the nodes behind an address, so it is not replaced.</summary>
@@ -87,11 +88,11 @@ internal sealed class HomeSearch(Random random)
         await client.RequireServiceAsync(Repetition.Numbered, 0.1);
         await PassAsync(1.1);
         var stay = client.Session.Home.Stay;
-        var route = client.Routes[PlayedClient.GetAddress(0)];
-        route.InsertRange(0, Enumerable.Repeat(new PlayedNode(_stranger, 1), random.Next(1, 9)));
-        await client.CallAsync(PlayedClient.CreateRules(Repetition.Harmless, seconds: 0.1));
+        var route = client.Routes[SessionFixture.GetAddress(0)];
+        route.InsertRange(0, Enumerable.Repeat(new FakeServer(_stranger, 1), random.Next(1, 9)));
+        await client.CallAsync(SessionFixture.CreateRules(Repetition.Harmless, seconds: 0.1));
         await PassAsync(3);
-        Assert.Equal((0, false), (_stranger.Effects, stay.HasEnded));
+        Check.Equal((0, false), (_stranger.Effects, stay.HasEnded));
     }
 
     /// <summary>A client that has found few of its nodes asks again soon. Once it knows most, its calls cause no other requests.</summary>
@@ -110,7 +111,7 @@ internal sealed class HomeSearch(Random random)
             await PassAsync(5.1);
         }
 
-        Assert.Equal((3, started + 1), (client.Session.Home.Current!.Addresses.Length, client.Channels[1].Started));
+        Check.Equal((3, started + 1), (client.Session.Home.Current!.Addresses.Length, client.Channels[1].Started));
     }
 
     /// <summary>Calls work without the list of members. The client learns its cluster once it gets the list.</summary>
@@ -118,15 +119,15 @@ internal sealed class HomeSearch(Random random)
     {
         using var client = CreateClient(random.Next(1, 4));
         var denied = new RpcException(new(StatusCode.PermissionDenied, EtcdErrors.Denied));
-        client.Cluster.ListError = random.Pick(PlayedNode.NoMethod(), PlayedNode.Forbidden(), denied);
+        client.Cluster.ListError = random.Pick(FakeServer.NoMethod(), FakeServer.Forbidden(), denied);
         await client.RequireServiceAsync(_kind, 0.1);
         var started = client.Channels[0].Started;
         await client.RequireServiceAsync(Repetition.Harmless, 0.1);
-        Assert.Equal(started + 1, client.Channels[0].Started);
+        Check.Equal(started + 1, client.Channels[0].Started);
         client.Cluster.ListError = null;
         await PassAsync(5.1);
         await client.RequireServiceAsync(_kind, 0.1);
-        Assert.Equal(client.Cluster.Id, client.Session.Home.Current?.Mark.Id);
+        Check.Equal(client.Cluster.Id, client.Session.Home.Current?.Mark.Id);
     }
 
     /// <summary>Only the addresses of the last valid settings get requests.</summary>
@@ -136,10 +137,10 @@ internal sealed class HomeSearch(Random random)
         var valid = client.Settings!;
         for (var change = 0; change < 4; change++)
         {
-            var first = PlayedClient.GetAddress(random.Next(3));
-            string[] drawn = [.. client.Routes.Keys.Where(address => address == first || random.OneIn(3))];
-            client.Settings = random.OneIn(3) ? random.Pick<string[]?>(null, [], [first, "no://address"]) : drawn;
-            if (client.Settings == drawn) valid = drawn;
+            var first = SessionFixture.GetAddress(random.Next(3));
+            string[] picked = [.. client.Routes.Keys.Where(address => address == first || random.OneIn(3))];
+            client.Settings = random.OneIn(3) ? random.Pick<string[]?>(null, [], [first, "no://address"]) : picked;
+            if (client.Settings == picked) valid = picked;
 
             // The client may keep its former addresses until its cluster has answered at a new one.
             await PassAsync(1.1);
@@ -149,30 +150,30 @@ internal sealed class HomeSearch(Random random)
             await PassAsync(0.5);
             foreach (var node in client.Nodes) node.Requests = 0;
             await client.RequireServiceAsync(_kind, 0.1);
-            Assert.Equal(valid, client.Session.Endpoints.Select(endpoint => endpoint.Address));
-            Assert.Equal(1, valid.Sum(address => client.Routes[address][0].Requests));
+            Check.SameItems(valid, client.Session.Endpoints.Select(endpoint => endpoint.Address));
+            Check.Equal(1, valid.Sum(address => client.Routes[address][0].Requests));
         }
 
         client.Session.Dispose();
         client.Settings = [.. client.Routes.Keys];
         await PassAsync(1.1);
         client.Session.FollowSettings();
-        Assert.All(client.Session.Endpoints, endpoint => Assert.True(((PlayedChannel)endpoint.Link.Channel).IsDisposed));
+        Assert.All(client.Session.Endpoints, endpoint => Check.That(((FakeChannel)endpoint.Link.Channel).IsDisposed));
     }
 
     /// <summary>A write that needs a session is refused until the cluster has sessions. The client notices an upgrade.</summary>
     private async Task UpgradeAsync()
     {
-        using var client = new PlayedClient(random, random.Next(1, 4));
+        using var client = new SessionFixture(random, random.Next(1, 4));
         client.Cluster.Since = random.Pick<long?>(0, null);
         client.Cluster.Level = 1;
         await client.RequireServiceAsync(Repetition.Numbered, 0.1);
         var started = client.Channels[0].Started;
         await client.RequireServiceAsync(Repetition.Numbered, 0.1);
-        Assert.Equal((started + 1, null), (client.Channels[0].Started, client.Cluster.LastNumber));
+        Check.Equal((started + 1, null), (client.Channels[0].Started, client.Cluster.LastNumber));
         var hasKey = random.OneIn(2);
-        var rules = PlayedClient.CreateRules(Repetition.Numbered) with { IdempotencyKey = hasKey ? [1] : null, IsNewMethod = !hasKey };
-        Assert.Equal(ErrorCode.NeedsUpgrade, (await client.CallAsync(rules)).Error?.Code);
+        var rules = SessionFixture.CreateRules(Repetition.Numbered) with { IdempotencyKey = hasKey ? [1] : null, IsNewMethod = !hasKey };
+        Check.Equal(ErrorCode.NeedsUpgrade, (await client.CallAsync(rules)).Error?.Code);
         client.Cluster.Since = 1;
         client.Cluster.Level = 10;
         if (hasKey) (await client.CallAsync(rules)).RequireSuccess(0.1);
@@ -180,6 +181,6 @@ internal sealed class HomeSearch(Random random)
         await client.RequireServiceAsync(Repetition.Numbered, 0.1);
         await PassAsync(0.1);
         Assert.NotNull(client.Cluster.LastNumber);
-        Assert.True(client.Session.Home.Current!.ReportsProgress);
+        Check.That(client.Session.Home.Current!.ReportsProgress);
     }
 }
