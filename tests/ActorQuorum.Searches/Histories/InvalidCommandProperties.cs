@@ -47,7 +47,7 @@ internal sealed class InvalidCommandProperties(Random random)
     {
         var (view, part, id, record) = place;
         var otherIncarnation = record.CreatedAt + random.Pick(-1, 1);
-        var raftId = (long)Site[part.Name].RaftId;
+        var raftId = (long)Site[part.Name].ClusterId;
         IJournalStep[] refused =
         [
             new IdDelete(id, otherIncarnation, random.NextInt64(record.Head + 1)),

@@ -32,7 +32,7 @@ internal sealed class JournalGrowthProperties(Random random)
         var stranger = new PluginProcess(_site.Keys, keys => Route("used", keys));
         await (await stranger.StartAsync("stranger")).PersistAsync(0);
         if (random.OneIn(2)) await new JournalGrowth(stranger.Journal).AddAsync("second", "second", relieves: null, default);
-        _site.Clusters["old"] = new FakeJournalCluster(raftId: 1000).Raise(FeatureLevel.Appends);
+        _site.Clusters["old"] = new FakeJournalCluster(clusterId: 1000).Raise(FeatureLevel.Appends);
         for (var steps = random.Next(1, 4); steps > 0; steps--)
         {
             await MistakeAsync();

@@ -50,7 +50,7 @@ internal sealed class MapWatchProperties(Random random)
 
     private sealed class Gateway(MapWatchProperties test, string name) : IStoreGateway
     {
-        public ulong ClusterId => test._site[name].RaftId;
+        public ulong ClusterId => test._site[name].ClusterId;
 
         public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
             throw new NotSupportedException("A watch changes nothing.");

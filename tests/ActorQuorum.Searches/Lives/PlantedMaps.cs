@@ -1,5 +1,4 @@
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.Tests.Journals.Fakes;
 
 namespace ActorQuorum.Searches.Lives;
 
@@ -18,7 +17,7 @@ internal static class PlantedMaps
 
     public static void Plant(this FakeJournalCluster cluster, string name, JournalMap map, bool isRestored = false)
     {
-        var raftId = (long)cluster.RaftId + (isRestored ? 100 : 0);
+        var raftId = (long)cluster.ClusterId + (isRestored ? 100 : 0);
         cluster.Put(Keys.Share, JournalShare.Create(map, map.Clusters[map.Find(name)].Id, raftId).Encode());
         cluster.Put(Keys.Map, map.Encode());
     }

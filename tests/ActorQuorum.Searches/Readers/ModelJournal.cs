@@ -6,7 +6,6 @@ using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Searches;
 using static ActorQuorum.Searches.Readers.VirtualTime;
@@ -107,11 +106,10 @@ internal sealed class ModelJournal
     {
         var view = await _writer.RequireAllAsync(default);
         var owner = view.Parts.IndexOf(view.GetOwner(KeyName.Of(id)));
-        var backup = Clusters[owner].Node.Restore(++_restores);
+        var backup = Clusters[owner].Node.SaveBackup()(++_restores);
 
         // The fixture's clock stands still, but a real restore takes time, so that its offsets follow the lost ones.
         backup.Now += TimeSpan.FromMinutes(1);
-        backup.Disk.Apply(SkipCommand.Encode(new(Target: (long)_restores << 20, Fallback: 2)));
         var heads = _heads.ToDictionary();
         var lost = await WriteAsync(id, "t");
         await PassAsync(3);

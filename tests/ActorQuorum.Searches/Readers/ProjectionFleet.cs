@@ -1,6 +1,7 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Searches;
@@ -53,7 +54,7 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
         Members.Add(new(process, workers, stop, process.RunAsync(stop.Token, default)));
         process.Status.Problem.ShouldNotBeNull();
         await process.Begun.WaitAsync(TimeSpan.FromSeconds(10), Scheduler.Time);
-        if (journal.Clusters[0].Node.KnowsRecords) (await Admin.ListNamesAsync(default)).ShouldBe([Name]);
+        if (journal.Clusters[0].Node.MaxLevel >= FeatureLevel.IdRecords) (await Admin.ListNamesAsync(default)).ShouldBe([Name]);
     }
 
     public async Task LeaveAsync(params List<FleetMember> leaving)

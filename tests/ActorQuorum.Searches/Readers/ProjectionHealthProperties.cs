@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Searches;
 using static ActorQuorum.Searches.Readers.VirtualTime;
@@ -42,11 +43,11 @@ internal sealed class ProjectionHealthProperties(Random random, QuorumStore stor
     private async Task JoinOlderClusterAsync()
     {
         await _fleet.WriteAsync();
-        journal.Clusters[0].Node.KnowsRecords = false;
+        journal.Clusters[0].Node.MaxLevel = FeatureLevel.IdRecords - 1;
         await _fleet.JoinAsync();
         await _fleet.CheckProblemAsync("not registered");
         await _fleet.CheckViewAsync();
-        journal.Clusters[0].Node.KnowsRecords = true;
+        journal.Clusters[0].Node.MaxLevel = FeatureLevel.Current;
         await _fleet.CheckHealthyAsync();
     }
 

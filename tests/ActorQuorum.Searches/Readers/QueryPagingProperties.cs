@@ -20,19 +20,19 @@ internal static class QueryPagingProperties
 
     private static async Task RunAsync(Random random)
     {
-        var node = new JournalRig();
+        var node = new DiskJournalCluster();
         List<(int Epoch, long Revision, long Number)> stored = [];
         int[] sizes = [0, 1, random.Next(50), random.Next(1500), random.Next(2047, 2050), random.Next(2050, 3000)];
         random.Shuffle(sizes);
         foreach (var (number, size) in sizes.Index())
         {
-            var epoch = new Epoch(number, node.Disk.Store.Revision);
+            var epoch = new Epoch(number, node.Revision);
             foreach (var records in Enumerable.Range(stored.Count + 1, size).Chunk(random.Next(300, 1000)))
             {
                 var puts = records.Select((record, position) => Txn.Put(
                     s_keys.IndexKey(null, number, KeyName.Of($"{random.Next(99)}"), record), epoch.EncodeIndexValue(position)));
                 await node.Store.CommitAsync(new TxnRequest { Success = { Txn.Fit([.. puts]) } }, default);
-                stored.AddRange(records.Select(record => (number, node.Disk.Store.Revision, (long)record)));
+                stored.AddRange(records.Select(record => (number, node.Revision, (long)record)));
             }
         }
 

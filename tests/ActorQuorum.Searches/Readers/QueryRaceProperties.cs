@@ -1,4 +1,5 @@
 using ActorQuorum.Journals;
+using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Tests.Journals;
 using ActorQuorum.Tests.Journals.Fakes;
@@ -10,7 +11,7 @@ namespace ActorQuorum.Searches.Readers;
 /// <summary>Restores or writes a cluster between the reads of a query, which must fail exactly when it has returned a lost event.</summary>
 internal sealed class QueryRaceProperties(Random random)
 {
-    private JournalRig _node = new();
+    private FakeJournalCluster _node = new DiskJournalCluster();
 
     [SearchKind("query-restore-races", seeds: 1)]
     public static void A_query_fails_exactly_when_it_has_returned_a_lost_event(ulong seed) =>
@@ -22,7 +23,7 @@ internal sealed class QueryRaceProperties(Random random)
     private JournalQueries Open(bool isLive) =>
         new(new(new RelayGateway(() => _node)), TestEvents.Keys, isLive) { Wants = entry => entry.Id.Text != "other" };
 
-    private static async Task WriteAsync(JournalRig node, string id, int head, int count)
+    private static async Task WriteAsync(FakeJournalCluster node, string id, int head, int count)
     {
         node.Now += TimeSpan.FromSeconds(node.ClusterId == 1 ? 0 : 100);
         for (var next = 1; next <= count; next++) await node.WriteAsync(id, head + next, count: 1);
@@ -45,7 +46,7 @@ internal sealed class QueryRaceProperties(Random random)
         var lost = kept == 0 ? 0 : random.Next(3);
         var reading = kept > 0 ? ReadAsync() : null;
         await WriteAsync(_node, "a", head: 0, kept);
-        var restored = _node.Restore(2);
+        var restored = _node.Copy(2);
         await WriteAsync(_node, "other", head: 0, random.Next(1, 4));
         reading ??= ReadAsync();
         await WriteAsync(_node, "a", kept, lost);
@@ -68,7 +69,7 @@ internal sealed class QueryRaceProperties(Random random)
     private async Task ResumeAsync()
     {
         await WriteAsync(_node, "a", head: 0, count: 1);
-        var restored = _node.Restore(2);
+        var restored = _node.Copy(2);
         await WriteAsync(restored, "new", head: 0, random.Next(1, 4));
         await WriteAsync(_node, "a", head: 1, count: 4);
         var offset = random.Pick((await _node.ReadAsync())[1..]).Offset;
@@ -82,9 +83,9 @@ internal sealed class QueryRaceProperties(Random random)
     /// <summary>The first append follows the transactions of an earlier release.</summary>
     private async Task UpgradeAsync()
     {
-        _node.CanAppend = false;
+        _node.MaxLevel = FeatureLevel.Appends - 1;
         await WriteAsync(_node, "a", head: 0, random.Next(1, 3));
-        _node.CanAppend = true;
+        _node.MaxLevel = FeatureLevel.Current;
         var before = await ReadEndAsync();
         var readsLeft = random.Next(2);
         _node.BeforeRead = _ => readsLeft-- == 0 ? _node.WriteAsync("b", 1, count: 1) : Task.CompletedTask;

@@ -122,7 +122,7 @@ internal sealed class RetainedEventProperties(Random random)
     /// <summary>A journal takes 1,024 projections, and each of them can still change.</summary>
     private async Task FillAsync()
     {
-        var part = new Tests.Journals.Slicing.ClustersRig().Start().Router.Current!.Parts[0];
+        var part = Tests.Journals.DiskJournalCluster.CreateClusters().Start().Router.Current!.Parts[0];
         for (var step = 0; step < 1050; step++)
         {
             var number = step <= 1024 ? step : random.Next(2048);

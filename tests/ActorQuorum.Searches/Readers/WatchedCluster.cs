@@ -14,7 +14,7 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _compacted;
 
-    public JournalRig Node { get; private set; } = new() { ClusterId = id };
+    public FakeJournalCluster Node { get; private set; } = new DiskJournalCluster(id);
 
     public bool IsCutOff { get; private set; }
 
@@ -33,7 +33,7 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
         Wake();
     }
 
-    public void Replace(JournalRig restored)
+    public void Replace(FakeJournalCluster restored)
     {
         Node = restored;
         Compact();
@@ -41,7 +41,7 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
 
     public void Compact()
     {
-        _compacted = Node.Disk.Store.Revision;
+        _compacted = Node.Revision;
         _history.Clear();
         Wake();
     }
@@ -61,7 +61,7 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
     private void Publish(long revision)
     {
         List<StoreChange> changes = [];
-        using var scan = Node.Disk.Store.Index.Scan(journal.All);
+        using var scan = Node.State.Index.Scan(journal.All);
         while (scan.MoveNext())
         {
             var put = scan.Current.Newest;
@@ -80,9 +80,9 @@ internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulo
         public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
         {
             await cluster.ArriveAsync(isReader, cancellationToken);
-            var before = cluster.Node.Disk.Store.Revision;
+            var before = cluster.Node.Revision;
             var result = await cluster.Node.ProposeAsync(command, cancellationToken);
-            if (cluster.Node.Disk.Store.Revision > before) cluster.Publish(cluster.Node.Disk.Store.Revision);
+            if (cluster.Node.Revision > before) cluster.Publish(cluster.Node.Revision);
             return result;
         }
 

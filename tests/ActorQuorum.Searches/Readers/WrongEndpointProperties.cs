@@ -1,4 +1,4 @@
-using ActorQuorum.Tests.Journals.Slicing;
+using ActorQuorum.Tests.Journals;
 using ActorQuorum.Tests.Searches;
 using static ActorQuorum.Searches.Readers.VirtualTime;
 
@@ -28,12 +28,12 @@ internal static class WrongEndpointProperties
 
     private static async Task MisleadAsync(Random random)
     {
-        ClustersRig journal = new(), other = new();
+        FakeJournalClusters journal = DiskJournalCluster.CreateClusters(), other = DiskJournalCluster.CreateClusters();
         await other.AddAsync("b");
         await other.AddAsync("c");
         await journal.AddAsync("b");
         var map = await journal.AddAsync("c");
-        var ids = s_names.ToDictionary(name => name, name => ClustersRig.FindId(map, name));
+        var ids = s_names.ToDictionary(name => name, name => FakeJournalClusters.FindId(map, name));
         var running = journal.Start();
         await running.WriteAllAsync(ids.Values, 1);
         if (random.OneIn(2)) await running.Router.RequireAllAsync(default);
@@ -44,10 +44,10 @@ internal static class WrongEndpointProperties
         var error = mistake == Mistake.Down ? QuorumError.NoLeader : QuorumError.Refused;
         journal[wrong] = mistake switch
         {
-            Mistake.Copy => right.Restore(99),
+            Mistake.Copy => right.Copy(99),
             Mistake.Swapped => journal[random.Pick(s_names.Except([wrong]).ToList())],
             Mistake.OtherJournal => other[wrong],
-            _ => new() { ClusterId = 99 },
+            _ => new DiskJournalCluster(99),
         };
         if (mistake == Mistake.Down) journal.OnRequest = endpoint => _ = endpoint != wrong ? 0 : throw new QuorumException(error, "down");
 

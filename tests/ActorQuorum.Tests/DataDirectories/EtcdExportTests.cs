@@ -46,7 +46,7 @@ public sealed class EtcdExportTests : IDisposable
     [Fact]
     public async Task A_history_that_etcd_cannot_hold_is_cut_with_a_warning()
     {
-        var rig = new JournalRig();
+        var rig = new DiskJournalCluster();
         await rig.WriteAsync("a", 1, 3);
         rig.Disk.Put("later", "");
 

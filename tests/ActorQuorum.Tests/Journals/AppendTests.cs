@@ -14,7 +14,7 @@ namespace ActorQuorum.Tests.Journals;
 
 public sealed class AppendTests
 {
-    private readonly JournalRig _rig = new();
+    private readonly DiskJournalCluster _rig = new();
 
     [Fact]
     public async Task A_refused_record_takes_only_the_later_ones_of_its_id_with_it()
@@ -35,7 +35,7 @@ public sealed class AppendTests
     [InlineData(false, "new")]
     public async Task A_writer_that_is_ahead_changes_nothing(bool canAppend, string id)
     {
-        _rig.CanAppend = canAppend;
+        _rig.MaxLevel = canAppend ? FeatureLevel.Current : FeatureLevel.Appends - 1;
         await _rig.WriteAsync("a", 1, 3);
         var digest = _rig.Disk.Digest;
 
@@ -56,7 +56,7 @@ public sealed class AppendTests
     [Fact]
     public async Task A_server_of_version_0_9_gets_appends_instead_of_transactions()
     {
-        _rig.KnowsStrictAppends = false;
+        _rig.MaxLevel = FeatureLevel.StrictAppends - 1;
 
         await _rig.WriteAsync("a", 1, 1);
 
@@ -86,10 +86,10 @@ public sealed class AppendTests
     [InlineData("Off", true, 40)]
     public async Task Entries_are_shared_unless_an_earlier_release_may_read_them_and_deleted_singly(string sharing, bool isNew, int keys)
     {
-        _rig.CanAppend = isNew;
+        _rig.MaxLevel = isNew ? FeatureLevel.Current : FeatureLevel.Appends - 1;
         await _rig.WriteAsync("first", 1, 1);
         await DeleteAsync("first");
-        _rig.CanAppend = true;
+        _rig.MaxLevel = FeatureLevel.Current;
         await new RecordCommitter(_rig.Store, TestEvents.Keys, Enum.Parse<Sharing>(sharing))
             .CommitAsync([.. Enumerable.Range(0, 40).Select(i => TestEvents.Record($"{i * 7 % 40}", 1, "t", ""))]);
         _rig.Disk.Flush();

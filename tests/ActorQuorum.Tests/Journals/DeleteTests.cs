@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Writing;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Tests.IndexFiles;
 
@@ -13,7 +14,7 @@ public sealed class DeleteTests
 
     private static readonly string s_id = new('a', 70);
 
-    private readonly JournalRig _rig = new();
+    private readonly DiskJournalCluster _rig = new();
 
     [Theory]
     [InlineData(1)]
@@ -22,9 +23,9 @@ public sealed class DeleteTests
     [InlineData(5)]
     public async Task A_delete_inside_a_record_works_during_the_alarm_and_stores_what_a_transaction_would(int to)
     {
-        var earlier = new JournalRig();
+        var earlier = new DiskJournalCluster();
         await StoreAsync(earlier, CreateTags);
-        earlier.CanAppend = false;
+        earlier.MaxLevel = FeatureLevel.Appends - 1;
         await DeleteAsync(earlier, to);
         await StoreAsync(_rig, CreateTags);
         _rig.Disk.Flush();
@@ -45,7 +46,7 @@ public sealed class DeleteTests
     {
         await StoreAsync(_rig, _ => []);
         await DeleteAsync(_rig, 3);
-        var revision = _rig.Disk.Store.Revision;
+        var revision = _rig.Revision;
 
         Trim(lastSequenceNr: Events, toSequenceNr: 2).ShouldBe(new(0, null, revision, default));
         Trim(lastSequenceNr: 99, toSequenceNr: 2).ShouldBe(new(0, null, revision, default));
@@ -76,7 +77,7 @@ public sealed class DeleteTests
     }
 
     /// <summary>Stores one record. Its timestamps go back and forth.</summary>
-    private static Task StoreAsync(JournalRig rig, Func<int, string[]> createTags)
+    private static Task StoreAsync(FakeJournalCluster rig, Func<int, string[]> createTags)
     {
         var write = new RecordWrite(s_id, 0, default);
         for (var number = 1; number <= Events; number++)
@@ -84,10 +85,10 @@ public sealed class DeleteTests
         return TestEvents.StoreAsync(rig.Store, write);
     }
 
-    private static Task DeleteAsync(JournalRig rig, long to) =>
+    private static Task DeleteAsync(FakeJournalCluster rig, long to) =>
         new EventDeleter(rig.Store, TestEvents.Keys).DeleteAsync(KeyName.Of(s_id), to, default);
 
-    private static async Task<Bytes> ReadRecordAsync(JournalRig rig) =>
+    private static async Task<Bytes> ReadRecordAsync(FakeJournalCluster rig) =>
         (await rig.Store.GetAsync(TestEvents.Keys.Record(KeyName.Of(s_id), Events).Memory))!.Value;
 
     private CommandResult Trim(long lastSequenceNr, long toSequenceNr)

@@ -4,7 +4,6 @@ using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Journals.Slicing;
 
 namespace ActorQuorum.Tests.Journals;
 
@@ -113,7 +112,7 @@ public sealed class ImportTests : VirtualTimeTests
         var process = Journal.Connect();
         var map = await new JournalGrowth(process.Journal).AddAsync("second", "second", relieves: null, default);
         await process.SettleAsync();
-        var id = ClustersRig.FindId(map, "first");
+        var id = FakeJournalClusters.FindId(map, "first");
         Journal.Stopped.Add("second");
 
         await process.ImportAsync([new ExportedEvent(new(0, id, ListActor.ToEvent(1, 7, "writer")))]);

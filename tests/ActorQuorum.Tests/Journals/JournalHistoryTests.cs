@@ -19,7 +19,7 @@ namespace ActorQuorum.Tests.Journals;
 /// <summary>The journals' keys lose their history early, and all other keys keep theirs.</summary>
 public sealed class JournalHistoryTests
 {
-    private readonly JournalRig _rig = new();
+    private readonly DiskJournalCluster _rig = new();
 
     private ValueRig Disk => _rig.Disk;
 
@@ -36,7 +36,7 @@ public sealed class JournalHistoryTests
         await new EventDeleter(_rig.Store, TestEvents.Keys).DeleteAsync(KeyName.Of("a"), 399, default);
         Disk.Put("other", "third");
 
-        _rig.CompactJournals();
+        CompactJournals();
         var digest = Disk.Digest;
         if (hasFiles)
         {
@@ -48,7 +48,7 @@ public sealed class JournalHistoryTests
         Disk.Store.View.Keys.Versions().Count().ShouldBe(3 + 8);
         (Disk.Store.Space.SizeBytes + Disk.UsedBytes).ShouldBeLessThan(3000);
         open.Read([], 9, long.MaxValue).ShouldBe(WatchState.Compacted);
-        foreach (var store in new[] { Disk.Store, _rig.Restore(2).Disk.Store })
+        foreach (var store in new[] { Disk.Store, _rig.Copy(2).State })
         {
             ContentDigest.Compute(store.View).ShouldBe(digest);
             (CanRead(store, "b", "z"), CanRead(store, "a", "akka-persistence/")).ShouldBe((true, true));
@@ -66,7 +66,7 @@ public sealed class JournalHistoryTests
         await _rig.Store.PutAsync("b", "0");
         for (var i = 0; i < 600; i++)
             await _rig.Store.CommitAsync(new StoreTransaction().Put("akka-persistence/a", "").Put(i % 2 == 0 ? "a" : "b", ""));
-        _rig.CompactJournals();
+        CompactJournals();
 
         for (var revision = 3; revision < 603; revision++)
         {
@@ -86,7 +86,7 @@ public sealed class JournalHistoryTests
     public async Task A_transfer_is_whole_only_if_it_would_miss_a_delete()
     {
         await _rig.WriteAsync("a", 1, 1);
-        _rig.CompactJournals();
+        CompactJournals();
         var (index, revision) = (Disk.Index, Disk.Store.Revision);
 
         await _rig.WriteAsync("a", 2, 1);
@@ -96,7 +96,7 @@ public sealed class JournalHistoryTests
 
         bool Continues()
         {
-            _rig.CompactJournals();
+            CompactJournals();
             return ((FileList)Disk.Flush().References!.Keys!).Continues(index, revision);
         }
     }
@@ -147,7 +147,7 @@ public sealed class JournalHistoryTests
             .Put("a", "").Put("akka-persistence/1", "").Put("akka-persistence/2", "").Put("akka-persistence0", "");
         for (var i = 0; i < 20; i++) await _rig.Store.CommitAsync(all);
         Disk.Flush();
-        _rig.CompactJournals();
+        CompactJournals();
         Disk.Merge();
 
         Disk.Store.View.Index.Older.Changes(0, KeyRange.All).Count().ShouldBe((20 * 2) + 2);
@@ -162,7 +162,7 @@ public sealed class JournalHistoryTests
         {
             await _rig.WriteAsync("a", 1 + (500 * i), 500);
             if (i == 4) Disk.Put("b", "");
-            if (i == 10) _rig.CompactJournals();
+            if (i == 10) CompactJournals();
         }
 
         Disk.Flush();
@@ -181,4 +181,7 @@ public sealed class JournalHistoryTests
             .Error.ShouldBe(error);
         return error is null;
     }
+
+    private void CompactJournals() =>
+        Disk.Apply(Command.Encode(CommandKind.CompactJournals, new CompactionRequest { Revision = Disk.Store.Revision }));
 }

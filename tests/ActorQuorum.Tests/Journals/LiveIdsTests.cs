@@ -5,7 +5,7 @@ namespace ActorQuorum.Tests.Journals;
 
 public sealed class LiveIdsTests
 {
-    private readonly JournalRig _rig = new();
+    private readonly DiskJournalCluster _rig = new();
     private readonly ManualTime _time = new();
 
     /// <summary>The rig's watches end at once, like one that begins at a compacted revision.</summary>

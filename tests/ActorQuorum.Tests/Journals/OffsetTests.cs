@@ -2,16 +2,16 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.StateMachine;
 
 namespace ActorQuorum.Tests.Journals;
 
 public sealed class OffsetTests
 {
-    private readonly JournalRig _rig = new();
+    private readonly DiskJournalCluster _rig = new();
 
     /// <summary>The revisions do not jump here, as after an import from etcd.</summary>
     [Theory]
@@ -20,9 +20,9 @@ public sealed class OffsetTests
     [InlineData(false, 5)]
     public async Task After_a_restore_offsets_are_new_and_a_lost_one_says_where_to_continue(bool wasAppended, int clockSeconds)
     {
-        _rig.CanAppend = wasAppended;
+        _rig.MaxLevel = wasAppended ? FeatureLevel.Current : FeatureLevel.Appends - 1;
         await _rig.WriteAsync("a", 1, 20);
-        JournalRig[] restored = [_rig.Restore(clusterId: 2), _rig.Restore(clusterId: 3)];
+        FakeJournalCluster[] restored = [_rig.Copy(clusterId: 2), _rig.Copy(clusterId: 3)];
         _rig.Now += TimeSpan.FromSeconds(2);
         await _rig.WriteAsync("a", 21, 30);
         var issued = (await _rig.ReadAsync()).ConvertAll(found => found.Offset);
@@ -61,12 +61,12 @@ public sealed class OffsetTests
     [Fact]
     public async Task A_live_query_does_not_take_the_first_append_after_transactions_for_a_restore()
     {
-        _rig.CanAppend = false;
+        _rig.MaxLevel = FeatureLevel.Appends - 1;
         await _rig.WriteAsync("a", 1, 1);
         _rig.BeforeRead = async query =>
         {
-            if (_rig.CanAppend || query.Span.IndexOf(TestEvents.Keys.Epoch.Span) < 0) return;
-            _rig.CanAppend = true;
+            if (_rig.MaxLevel >= FeatureLevel.Appends || query.Span.IndexOf(TestEvents.Keys.Epoch.Span) < 0) return;
+            _rig.MaxLevel = FeatureLevel.Current;
             await _rig.WriteAsync("a", 2, 1);
         };
 
@@ -107,7 +107,7 @@ public sealed class OffsetTests
     [Fact]
     public async Task An_offset_of_another_journal_is_refused()
     {
-        var other = new JournalRig { ClusterId = 2, Now = _rig.Now + TimeSpan.FromMinutes(1) };
+        var other = new DiskJournalCluster(2) { Now = _rig.Now + TimeSpan.FromMinutes(1) };
         await other.WriteAsync("a", 1, 1);
         await _rig.WriteAsync("a", 1, 1);
         _rig.Now += TimeSpan.FromHours(1);
@@ -122,7 +122,7 @@ public sealed class OffsetTests
     {
         for (var i = 1; i <= 60; i++)
         {
-            _rig.CanAppend = i % 3 != 1;
+            _rig.MaxLevel = i % 3 != 1 ? FeatureLevel.Current : FeatureLevel.Appends - 1;
             await _rig.WriteAsync("a", i, 1);
             if (i == 20) _rig.Now += TimeSpan.FromMinutes(2);
             if (i is 30 or 40) _rig.Disk.Fill(Epoch.Revisions, valueBytes: 1);
@@ -145,7 +145,7 @@ public sealed class OffsetTests
             for (var i = 0; i < batches; i++)
             {
                 ids.Add($"{99 - ids.Count}");
-                _rig.CanAppend = ids.Count > 1;
+                _rig.MaxLevel = ids.Count > 1 ? FeatureLevel.Current : FeatureLevel.Appends - 1;
                 await _rig.WriteAsync(ids[^1], 1, 500);
             }
 

@@ -4,7 +4,6 @@ using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Journals.Slicing;
 
 namespace ActorQuorum.Tests.Journals;
 
@@ -12,7 +11,7 @@ namespace ActorQuorum.Tests.Journals;
 [Trait("Kind", "gate")]
 public sealed class QueryBoundsTests : VirtualTimeTests
 {
-    private static string Id => ClustersRig.LateId;
+    private static string Id => FakeJournalClusters.LateId;
 
     private SlicedQueries Queries => new(Journal.Connect().Journal, IsLive: false);
 

@@ -7,7 +7,7 @@ namespace ActorQuorum.Tests.Journals;
 public sealed class WorkerOffsetsTests
 {
     private const string Prefix = "p/";
-    private readonly JournalRig _rig = new();
+    private readonly DiskJournalCluster _rig = new();
 
     [Fact]
     public async Task One_worker_takes_over_from_more_than_a_transaction_can_hold_and_fences_them()

@@ -6,8 +6,10 @@ using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Journals.Writing;
+using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.Journals;
 using ActorQuorum.Tests.Journals.Slicing;
 
 namespace ActorQuorum.Tests.Searches;
@@ -41,18 +43,19 @@ public sealed class JournalModelTests : ActorsRig
         for (var step = 0; step < 150; step++)
         {
             // A third of the seeds begin with the servers of earlier releases.
-            first.CanAppend = seed % 3 > 0 || step > 20 + (15 * (seed % 2));
-            first.KnowsRecords = seed % 3 > 0 || step > 40;
+            first.MaxLevel = seed % 3 > 0 || step > 40 ? FeatureLevel.Current
+                : step > 20 + (15 * (seed % 2)) ? FeatureLevel.IdRecords - 1 : FeatureLevel.Appends - 1;
+            var hasRecords = first.MaxLevel >= FeatureLevel.IdRecords;
             if (_random.OneIn(10) || step == 41) _program = Connect();
-            if (_random.OneIn(20)) Rig[_random.Pick(_clusters)].Disk.Flush();
+            if (_random.OneIn(20)) GetCluster(_random.Pick(_clusters)).Disk.Flush();
             first.Now += TimeSpan.FromSeconds(_random.Pick(0, 1, 100_000));
 
             var id = _random.Pick(_ids);
-            await (step > 100 && _random.OneIn(5) ? RepairAsync : _random.Pick(first.KnowsRecords && _random.OneIn(4) ? rare : usual))(id);
+            await (step > 100 && _random.OneIn(5) ? RepairAsync : _random.Pick(hasRecords && _random.OneIn(4) ? rare : usual))(id);
             (await RecoverAsync(new(id.Name))).ShouldBe(id.State);
             var readers = new JournalReaders(_random, _program, _ids);
             if (_random.OneIn(5)) await readers.CheckIndexAsync(areInOrder: !_hasImported);
-            if (_random.OneIn(5) || !first.KnowsRecords) await readers.CheckIdAsync(id);
+            if (_random.OneIn(5) || !hasRecords) await readers.CheckIdAsync(id);
             if (_random.OneIn(20)) await readers.CheckClustersAsync(_clusters.Count);
         }
 
@@ -63,13 +66,15 @@ public sealed class JournalModelTests : ActorsRig
     {
         var test = new JournalModelTests();
         await test.The_journal_equals_its_model(seed);
-        return [.. test.Rig[test._random.Pick(test._clusters)].Log.Select((command, index) => (index + 2L, command))];
+        return [.. test.GetCluster(test._random.Pick(test._clusters)).Log.Select((command, index) => (index + 2L, command))];
     }
+
+    private DiskJournalCluster GetCluster(string name) => (DiskJournalCluster)Rig[name];
 
     private void ReplayGarbled(string cluster)
     {
         var pair = new StorePair(_random);
-        foreach (var command in Rig[cluster].Log)
+        foreach (var command in GetCluster(cluster).Log)
         {
             if (_random.OneIn(10)) pair.SendGarbled(command);
             pair.Apply(command);

@@ -1,47 +1,22 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Growth;
-using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Searches;
 
 namespace ActorQuorum.Tests.Journals.Fakes;
 
-/// <summary>The fake clusters of one journal, addressed by their names. A test can pause or fail a process at any request.</summary>
-internal sealed class FakeJournal(Random random, int level = FeatureLevel.Current)
+/// <summary>In-memory clusters for randomized tests, with plugin processes, random growth and random interruptions.</summary>
+internal sealed class FakeJournal(Random random, int level = FeatureLevel.Current) : FakeJournalClusters(id => new(id), level)
 {
-    private ulong _lastRaftId;
-
     /// <summary>The journal, and the snapshot store if it has its own prefix.</summary>
     public PersistenceKeys[] Keys { get; init; } = random.OneIn(3) ? [new("events"), new("states")] : [new("events")];
 
-    public Dictionary<string, FakeJournalCluster> Clusters { get; } = [];
-
-    /// <summary>The feature level of new clusters.</summary>
-    public int Level { get; private set; } = level;
-
     /// <summary>The number of changes in all clusters.</summary>
     public long Revisions => Clusters.Values.Sum(cluster => cluster.Revision - 1);
-
-    /// <summary>Gets each command before its cluster does, and can throw.</summary>
-    public Action<FakeJournalCluster, ReadOnlyMemory<byte>>? OnCommand { get; set; }
-
-    /// <summary>The addresses that answer no request.</summary>
-    public HashSet<string> Stopped { get; } = [];
-
-    /// <summary>If false, only appends can change the records of IDs.</summary>
-    public bool TakesChanges { get; set; } = true;
-
-    /// <summary>The clusters reject a read with a higher limit.</summary>
-    public int MaxPageKeys { get; set; } = int.MaxValue;
-
-    public FakeJournalCluster this[string name] =>
-        Clusters.TryGetValue(name, out var found) ? found : Clusters[name] = new FakeJournalCluster(++_lastRaftId).Raise(Level);
 
     /// <summary>Runs the rounds of a test on one thread, in virtual time.</summary>
     public static void Run(ulong seed, int rounds, Func<Random, Task> round)
@@ -64,25 +39,12 @@ internal sealed class FakeJournal(Random random, int level = FeatureLevel.Curren
         }
     }
 
-    public void Upgrade(int next)
-    {
-        Level = Math.Min(next, FeatureLevel.Current);
-        foreach (var cluster in Clusters.Values) cluster.Raise(Level);
-    }
-
-    public void Restore(string name, Func<ulong, FakeJournalCluster> backup) => Clusters[name] = backup(++_lastRaftId);
-
     public async Task RestoreAndAcceptAsync(string name, Func<ulong, FakeJournalCluster> backup)
     {
         Restore(name, backup);
         foreach (var keys in Clusters.Count > 1 ? Keys : [])
             await new JournalGrowth(new(Link(Clusters.Keys), keys) { TakesAnyMap = true }).AcceptAsync(name, null, default);
     }
-
-    public QuorumStore Open(string name, Func<Task>? beforeRequest = null) => new(new Gateway(this, name, beforeRequest));
-
-    public ClusterLinks Link(IEnumerable<string> named, Func<Task>? beforeRequest = null) =>
-        new(named.ToDictionary(name => name, name => Open(name, beforeRequest)), cluster => Open(cluster.Endpoints, beforeRequest));
 
     public PluginProcess Connect(Func<Task>? beforeRequest = null) => new(Keys, keys => new(Link(["first"], beforeRequest), keys));
 
@@ -159,39 +121,5 @@ internal sealed class FakeJournal(Random random, int level = FeatureLevel.Curren
         }
 
         OnCommand = observer;
-    }
-
-    private sealed class Gateway(FakeJournal site, string name, Func<Task>? beforeRequest) : IStoreGateway
-    {
-        public ulong ClusterId => site[name].RaftId;
-
-        public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
-        {
-            if (beforeRequest is not null) await beforeRequest().WaitAsync(cancellationToken).AnyContext();
-            RequireRunning();
-            if (!site.TakesChanges && command.Span[1] == (byte)CommandKind.ChangeJournal)
-                throw new QuorumException(QuorumError.Refused, "the cluster has no room");
-            site.OnCommand?.Invoke(site[name], command);
-            return site[name].Propose(command);
-        }
-
-        public async Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
-        {
-            if (beforeRequest is not null) await beforeRequest().WaitAsync(cancellationToken).AnyContext();
-            RequireRunning();
-            if (site.MaxPageKeys < int.MaxValue && Command.TryDecode(query, out _, out var request)
-                && RangeRequest.Parser.ParseFrom(request.Span).Limit > site.MaxPageKeys)
-                throw new QuorumException(QuorumError.Refused, "the answer is too large");
-            return site[name].Query(query);
-        }
-
-        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-            throw new NotSupportedException("This fake supports only current queries.");
-
-        private void RequireRunning()
-        {
-            if (site.Stopped.Contains(name)) throw new QuorumException(QuorumError.NoLeader, "the cluster is down");
-        }
     }
 }

@@ -1,23 +1,22 @@
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
 
-/// <summary>Actors with snapshots on a <see cref="ClustersRig"/>. A state is the list of its events, which are numbers.</summary>
+/// <summary>Actors with snapshots on <see cref="FakeJournalClusters"/>. A state is the list of its events, which are numbers.</summary>
 public abstract class ActorsRig
 {
     private ulong _restores = 100;
 
-    private protected static string Id => ClustersRig.LateId;
+    private protected static string Id => FakeJournalClusters.LateId;
 
-    private protected ClustersRig Rig { get; } = new();
+    private protected FakeJournalClusters Rig { get; } = DiskJournalCluster.CreateClusters();
 
     private protected PersistenceKeys[] Keys { get; set; } = [TestEvents.Keys];
 
     private protected static async Task<string> FailAsync(Task request) => (await Should.ThrowAsync<QuorumException>(request)).Message;
 
-    private protected PluginProcess Connect(params string[] named) => new(Keys, keys => new(Rig.CreateLinks(named), keys));
+    private protected PluginProcess Connect(params string[] named) => new(Keys, keys => new(Rig.Link(["first", .. named]), keys));
 
     private protected async Task<int[]> RecoverAsync() => (await SimulatedActor.RecoverAsync(Connect(), Id)).State;
 
@@ -30,14 +29,9 @@ public abstract class ActorsRig
     }
 
     /// <summary>Returns the cluster that a restore of today's backup would give.</summary>
-    private protected JournalRig SaveBackup(string cluster)
-    {
-        var restored = Rig[cluster].Restore(++_restores);
-        restored.Disk.Apply(SkipCommand.Encode(new(Target: (long)_restores << 20, Fallback: 2)));
-        return restored;
-    }
+    private protected FakeJournalCluster SaveBackup(string cluster) => Rig[cluster].SaveBackup()(++_restores);
 
-    private protected async Task RestoreAsync(string cluster, JournalRig backup)
+    private protected async Task RestoreAsync(string cluster, FakeJournalCluster backup)
     {
         Rig[cluster] = backup;
         await Rig.AcceptAsync(cluster, "b");

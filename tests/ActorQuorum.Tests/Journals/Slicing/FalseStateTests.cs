@@ -6,6 +6,7 @@ using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Journals.Writing;
+using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.StateMachine.Appends;
 
@@ -54,7 +55,7 @@ public sealed class FalseStateTests : ActorsRig
         await GrowAsync();
 
         var snapshots = Txn.Delete(Keys[0].Snapshots(KeyName.Of(Id), 0));
-        Rig["first"].Disk.Apply(Command.Encode(CommandKind.DeleteRange, snapshots.RequestDeleteRange));
+        Rig["first"].Apply(Command.Encode(CommandKind.DeleteRange, snapshots.RequestDeleteRange));
 
         await RequireLossAsync();
     }
@@ -101,7 +102,7 @@ public sealed class FalseStateTests : ActorsRig
         await (await PersistAsync(1)).SnapshotAsync(keptEvents: 0);
         var backup = SaveBackup("first");
         await PersistAsync(2);
-        Rig["b"].KnowsRecords = false;
+        Rig["b"].MaxLevel = FeatureLevel.IdRecords - 1;
         await GrowAsync();
         await (await PersistAsync()).SnapshotAsync(keptEvents: null);
         var deleter = await OpenDeleterAsync();
@@ -147,7 +148,7 @@ public sealed class FalseStateTests : ActorsRig
         await PersistAsync(1);
         var map = await Rig.AddAsync("b");
         await PersistAsync(2);
-        var late = new RecordWrite(ClustersRig.FindId(map, "first"), knownHighest: 0, default);
+        var late = new RecordWrite(FakeJournalClusters.FindId(map, "first"), knownHighest: 0, default);
         late.Add([new(1, Timestamp: long.MaxValue, "writer", "", [], new(0, "", []))], sizeBytes: 0);
         await Connect().Writer.WriteAsync(late);
 
@@ -165,7 +166,7 @@ public sealed class FalseStateTests : ActorsRig
         KnowRecords(false);
         await (await PersistAsync(1, 2)).SnapshotAsync(keptEvents: 1);
         var backup = SaveBackup("first");
-        Rig["first"].KnowsRecords = true;
+        Rig["first"].MaxLevel = FeatureLevel.Current;
         await Connect().EraseAsync(Id, default);
         if (hasOtherSnapshots) await (await SimulatedActor.RecoverAsync(Connect(), "other")).SnapshotAsync(keptEvents: null);
         await GrowAsync();
@@ -184,8 +185,8 @@ public sealed class FalseStateTests : ActorsRig
     {
         KnowRecords(false);
         await (await PersistAsync(1, 2)).SnapshotAsync(keptEvents: movesRecord ? 0 : 1);
-        Rig["first"].KnowsRecords = true;
-        Rig["b"].KnowsRecords = movesRecord;
+        Rig["first"].MaxLevel = FeatureLevel.Current;
+        Rig["b"].MaxLevel = movesRecord ? FeatureLevel.Current : FeatureLevel.IdRecords - 1;
         var program = Connect();
         await using var lines = new JournalExport(program.Journal, program.Snapshots).ReadIdAsync(Id, default).GetAsyncEnumerator();
         await lines.MoveNextAsync();
@@ -216,8 +217,8 @@ public sealed class FalseStateTests : ActorsRig
 
     private void KnowRecords(bool knows)
     {
-        Rig["first"].KnowsRecords = knows;
-        Rig["b"].KnowsRecords = knows;
+        Rig["first"].MaxLevel = knows ? FeatureLevel.Current : FeatureLevel.IdRecords - 1;
+        Rig["b"].MaxLevel = knows ? FeatureLevel.Current : FeatureLevel.IdRecords - 1;
     }
 
     private async Task GrowAsync()
@@ -226,11 +227,11 @@ public sealed class FalseStateTests : ActorsRig
             await new JournalGrowth(router) { FirstEndpoints = "first" }.AddAsync("b", "b", relieves: null, default);
     }
 
-    private async Task RestoreAllAsync(string cluster, JournalRig backup)
+    private async Task RestoreAllAsync(string cluster, FakeJournalCluster backup)
     {
         Rig[cluster] = backup;
         foreach (var keys in Keys)
-            await new JournalGrowth(new(Rig.CreateLinks("b"), keys) { TakesAnyMap = true }).AcceptAsync(cluster, null, default);
+            await new JournalGrowth(new(Rig.Link(["first", "b"]), keys) { TakesAnyMap = true }).AcceptAsync(cluster, null, default);
     }
 
     private async Task<SnapshotDeleter> OpenDeleterAsync()

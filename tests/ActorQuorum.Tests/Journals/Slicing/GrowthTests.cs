@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.Ids;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 
@@ -9,7 +10,7 @@ public sealed class GrowthTests
 {
     private static readonly string[] s_ids = [.. Enumerable.Range(0, 24).Select(i => $"id-{i}")];
 
-    private readonly ClustersRig _rig = new();
+    private readonly FakeJournalClusters _rig = DiskJournalCluster.CreateClusters();
 
     [Fact]
     [Trait("Length", "long")]
@@ -17,7 +18,7 @@ public sealed class GrowthTests
     {
         for (var (limit, hasEnded) = (0, false); !hasEnded; limit++)
         {
-            var rig = new ClustersRig();
+            var rig = DiskJournalCluster.CreateClusters();
             var running = rig.Start();
             await running.WriteAllAsync(s_ids, 1);
             var seen = await running.QueryAsync();
@@ -104,14 +105,14 @@ public sealed class GrowthTests
     [Fact]
     public async Task A_second_writer_and_one_that_is_ahead_are_refused_across_a_seal()
     {
-        await _rig.Start().WriteAsync(ClustersRig.LateId, 1, count: 3);
+        await _rig.Start().WriteAsync(FakeJournalClusters.LateId, 1, count: 3);
         await _rig.AddAsync("b");
 
         (await FailAsync(1)).ShouldStartWith("another writer has stored events up to sequence number 3");
         (await FailAsync(9)).ShouldStartWith("the journal ends at sequence number 3");
 
         async Task<string> FailAsync(long number) =>
-            (await Should.ThrowAsync<QuorumException>(() => _rig.Start().WriteAsync(ClustersRig.LateId, number))).Message;
+            (await Should.ThrowAsync<QuorumException>(() => _rig.Start().WriteAsync(FakeJournalClusters.LateId, number))).Message;
     }
 
     [Fact]
@@ -121,11 +122,11 @@ public sealed class GrowthTests
         await process.WriteAllAsync(s_ids, 1);
         await _rig.AddAsync("b", relieves: "first");
         var map = await _rig.AddAsync("c");
-        var revision = _rig["first"].Disk.Store.Revision;
+        var revision = _rig["first"].Revision;
 
         await process.WriteAllAsync(s_ids, 2);
 
-        _rig["first"].Disk.Store.Revision.ShouldBe(revision);
+        _rig["first"].Revision.ShouldBe(revision);
         Enumerable.Range(0, 3).Select(cluster => map.GetSlicesOf(cluster).Count()).ShouldBe([0, 512, 512]);
     }
 
@@ -143,14 +144,14 @@ public sealed class GrowthTests
     {
         await _rig.Start().WriteAsync("a", 1);
         await _rig["used"].WriteAsync("other", 1, 1);
-        _rig["old"].CanAppend = false;
-        var revision = _rig["first"].Disk.Store.Revision;
+        _rig["old"].MaxLevel = FeatureLevel.Appends - 1;
+        var revision = _rig["first"].Revision;
 
         (await FailAsync("used")).ShouldStartWith("cluster 'used' has data with the key prefix 'actorquorum'");
         (await FailAsync("old")).ShouldStartWith("cluster 'old' is below feature level 9");
         (await FailAsync("a b")).ShouldStartWith("'a b' is not a valid cluster name");
         (await FailAsync("b", relieves: "nobody")).ShouldBe("the journal has no cluster 'nobody', only 'first'");
-        _rig["first"].Disk.Store.Revision.ShouldBe(revision);
+        _rig["first"].Revision.ShouldBe(revision);
 
         await _rig.AddAsync("b");
         _rig["again"] = _rig["b"];
@@ -164,7 +165,7 @@ public sealed class GrowthTests
     public async Task An_erased_id_is_in_no_key_or_value_of_any_cluster_and_can_begin_again()
     {
         // This id is the last one in its shared index keys, which are named after it.
-        var erased = ClustersRig.LateId;
+        var erased = FakeJournalClusters.LateId;
         string[] ids = ["a", "b", erased];
         await _rig.Start().WriteAllAsync(ids, 1);
         await _rig.AddAsync("b", relieves: "first");

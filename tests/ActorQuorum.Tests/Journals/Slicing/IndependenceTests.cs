@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Stores;
 using Xunit.Abstractions;
@@ -86,13 +87,13 @@ public sealed class IndependenceTests(ITestOutputHelper output) : ActorsRig
     [Fact]
     public async Task A_journal_that_has_grown_without_records_converts_under_a_running_actor()
     {
-        Rig["first"].KnowsRecords = Rig["b"].KnowsRecords = false;
+        Rig["first"].MaxLevel = Rig["b"].MaxLevel = FeatureLevel.IdRecords - 1;
         var actor = await PersistAsync(1, 2, 3);
         await actor.SnapshotAsync(keptEvents: 1);
-        var fresh = ClustersRig.FindId(await Rig.AddAsync("b"), "b");
+        var fresh = FakeJournalClusters.FindId(await Rig.AddAsync("b"), "b");
         await actor.PersistAsync([1, 2, 3, 4]);
 
-        Rig["first"].KnowsRecords = Rig["b"].KnowsRecords = true;
+        Rig["first"].MaxLevel = Rig["b"].MaxLevel = FeatureLevel.Current;
         await new RecordMover(Connect().Journal).SettleAsync(default);
         await actor.PersistAsync([1, 2, 3, 4, 5]);
 

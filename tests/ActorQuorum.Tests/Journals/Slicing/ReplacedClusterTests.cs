@@ -14,7 +14,7 @@ public sealed class ReplacedClusterTests : ActorsRig
     [InlineData("b")]
     public async Task A_command_that_names_only_the_new_endpoints_replaces_the_original(string name)
     {
-        var id = ClustersRig.FindId(await Rig.AddAsync("b"), name);
+        var id = FakeJournalClusters.FindId(await Rig.AddAsync("b"), name);
         Rig["copy"] = SaveBackup(name);
         Stop(name);
 
@@ -29,7 +29,7 @@ public sealed class ReplacedClusterTests : ActorsRig
     [InlineData("b", "first")]
     public async Task The_original_is_refused_until_it_is_accepted_again_with_all_its_events(string name, string other)
     {
-        var id = ClustersRig.FindId(await Rig.AddAsync("b"), name);
+        var id = FakeJournalClusters.FindId(await Rig.AddAsync("b"), name);
         Rig["copy"] = SaveBackup(name);
         await Rig.Start().WriteAsync(id, 1);
 
@@ -48,7 +48,7 @@ public sealed class ReplacedClusterTests : ActorsRig
     [Fact]
     public async Task A_new_program_that_knows_only_the_original_is_refused()
     {
-        var id = ClustersRig.FindId(await Rig.AddAsync("b"), "first");
+        var id = FakeJournalClusters.FindId(await Rig.AddAsync("b"), "first");
         Rig["copy"] = SaveBackup("first");
 
         await ReplaceAsync("first", "b");
@@ -77,7 +77,7 @@ public sealed class ReplacedClusterTests : ActorsRig
     public async Task Interrupted_commands_never_make_another_cluster_look_replaced()
     {
         await Rig.AddAsync("b");
-        var id = ClustersRig.FindId(await Rig.AddAsync("c"), "c");
+        var id = FakeJournalClusters.FindId(await Rig.AddAsync("c"), "c");
         Rig["b"] = SaveBackup("b");
         Exception? error;
         var allowed = 0;

@@ -66,7 +66,7 @@ public sealed class SliceTests(ITestOutputHelper output)
     [InlineData(16)]
     public async Task The_busiest_cluster_gets_little_more_than_an_even_share_of_the_bytes(int clusters)
     {
-        var rig = new ClustersRig();
+        var rig = DiskJournalCluster.CreateClusters();
         for (var i = 1; i < clusters; i++) await rig.AddAsync($"c{i}");
         rig.CommandBytes.Clear();
 
@@ -81,12 +81,12 @@ public sealed class SliceTests(ITestOutputHelper output)
     [Fact]
     public async Task A_persist_is_one_request_to_one_cluster_also_for_an_id_with_events_in_another()
     {
-        var rig = new ClustersRig();
-        await rig.Start().WriteAsync(ClustersRig.LateId, 1);
+        var rig = DiskJournalCluster.CreateClusters();
+        await rig.Start().WriteAsync(FakeJournalClusters.LateId, 1);
         var map = await rig.AddAsync("b");
         var process = rig.Start();
-        foreach (var (id, cluster) in new[] { ClustersRig.LateId, ClustersRig.FindId(map, "b"), ClustersRig.FindId(map, "first") }
-            .Zip(["b", "b", "first"]))
+        string[] ids = [FakeJournalClusters.LateId, FakeJournalClusters.FindId(map, "b"), FakeJournalClusters.FindId(map, "first")];
+        foreach (var (id, cluster) in ids.Zip(["b", "b", "first"]))
         {
             var next = (await process.RecoverAsync(id)).Length + 1;
             rig.Requests.Clear();
@@ -101,7 +101,7 @@ public sealed class SliceTests(ITestOutputHelper output)
     [Fact]
     public async Task A_journal_on_one_cluster_reads_no_map()
     {
-        var rig = new ClustersRig();
+        var rig = DiskJournalCluster.CreateClusters();
         var process = rig.Start();
 
         await process.WriteAsync("a", 1);

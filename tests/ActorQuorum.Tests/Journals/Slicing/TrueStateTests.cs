@@ -42,7 +42,7 @@ public sealed class TrueStateTests : ActorsRig
         var errors = 0;
         for (var (limit, hasEnded) = (0, false); !hasEnded; limit += 2)
         {
-            (Rig["first"], Rig["b"]) = (first.Restore(first.ClusterId), second.Restore(second.ClusterId));
+            (Rig["first"], Rig["b"]) = (first.Copy(), second.Copy());
             var left = limit;
             Rig.OnRequest = _ => left = left > 0 ? left - 1 : throw new QuorumException(QuorumError.Stopped, "the command was killed");
             hasEnded = await Record.ExceptionAsync(() => Connect().EraseAsync(Id, default)) is null;
@@ -150,7 +150,7 @@ public sealed class TrueStateTests : ActorsRig
         await actor.PersistAsync([1, 2, 3]);
 
         Rig["b"] = backup;
-        await new JournalGrowth(new(Rig.CreateLinks(), Keys[1]) { TakesAnyMap = true }).AcceptAsync("b", endpoints: null, default);
+        await new JournalGrowth(new(Rig.Link(["first"]), Keys[1]) { TakesAnyMap = true }).AcceptAsync("b", endpoints: null, default);
 
         (await FailAsync(RecoverAsync())).ShouldStartWith("the events up to 2 are deleted, and the snapshot that replaced them is missing");
     }
@@ -195,7 +195,7 @@ public sealed class TrueStateTests : ActorsRig
     {
         await PersistAsync(1);
         var empty = SaveBackup("b");
-        var emptyRevision = empty.Disk.Store.Revision;
+        var emptyRevision = empty.Revision;
         await Rig.AddAsync("b");
         var joined = Rig["b"];
         var manifest = new SnapshotManifest(default, new(0, "", new byte[sizeBytes]));
@@ -207,7 +207,7 @@ public sealed class TrueStateTests : ActorsRig
             var saving = new SnapshotSaver(Connect().Snapshots).SaveAsync(Id, 1, manifest, actor: null, default);
             isSaved = await Record.ExceptionAsync(() => saving) is null;
 
-            empty.Disk.Store.Revision.ShouldBe(emptyRevision, $"it was emptied after {passing} requests");
+            empty.Revision.ShouldBe(emptyRevision, $"it was emptied after {passing} requests");
             passing.ShouldBeLessThan(50);
         }
     }
@@ -316,7 +316,7 @@ public sealed class TrueStateTests : ActorsRig
         Dictionary<string, QuorumStore> named = new() { ["first"] = Rig.Open("copy") };
         var links = new ClusterLinks(named, next => Rig.Open(next.Endpoints));
         var copy = new PluginProcess(Keys, keys => new(links, keys));
-        var revision = Rig["b"].Disk.Store.Revision;
+        var revision = Rig["b"].Revision;
 
         (await FailAsync(SimulatedActor.RecoverAsync(copy, Id))).ShouldStartWith("cluster 'first' was restored");
         await FailAsync(copy.EraseAsync(Id, default));
@@ -324,7 +324,7 @@ public sealed class TrueStateTests : ActorsRig
         StopFirst();
         (await FailAsync(AcceptAsync())).ShouldContain("It could be a copy");
 
-        Rig["b"].Disk.Store.Revision.ShouldBe(revision);
+        Rig["b"].Revision.ShouldBe(revision);
 
         Task AcceptAsync() => new JournalGrowth(new(links, Keys[0]) { TakesAnyMap = true }).AcceptAsync("first", null, default);
     }
@@ -332,7 +332,7 @@ public sealed class TrueStateTests : ActorsRig
     [Fact]
     public async Task The_text_to_resume_from_passes_no_event_of_another_cluster()
     {
-        var staying = ClustersRig.FindId(await Rig.AddAsync("b"), "first");
+        var staying = FakeJournalClusters.FindId(await Rig.AddAsync("b"), "first");
         var process = Rig.Start();
         var backup = SaveBackup("b");
         await process.WriteAsync(Id, 1);

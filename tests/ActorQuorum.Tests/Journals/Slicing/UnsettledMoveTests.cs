@@ -3,6 +3,7 @@ using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
@@ -42,13 +43,13 @@ public sealed class UnsettledMoveTests : ActorsRig
     public async Task A_delete_without_a_snapshot_is_no_loss_if_only_the_former_cluster_has_records()
     {
         var actor = await PersistAsync(1, 2);
-        Rig["b"].KnowsRecords = false;
+        Rig["b"].MaxLevel = FeatureLevel.IdRecords - 1;
         await Rig.AddAsync("b");
         await actor.PersistAsync([1, 2, 3]);
         await Rig.Start().DeleteAsync(Id, 1);
         (await RecoverAsync()).ShouldBe([2, 3]);
 
-        Rig["b"].KnowsRecords = true;
+        Rig["b"].MaxLevel = FeatureLevel.Current;
         await new RecordMover(Connect().Journal).SettleAsync(default);
         (await RecoverAsync()).ShouldBe([2, 3]);
     }
@@ -57,7 +58,7 @@ public sealed class UnsettledMoveTests : ActorsRig
     [Fact]
     public async Task No_record_is_copied_in_the_background_while_a_former_cluster_prevents_the_settlement()
     {
-        Rig["first"].KnowsRecords = false;
+        Rig["first"].MaxLevel = FeatureLevel.IdRecords - 1;
         await PersistAsync(1);
         await Rig.AddAsync("b");
         await PersistAsync(2);
@@ -66,7 +67,7 @@ public sealed class UnsettledMoveTests : ActorsRig
 
         (await FindClusterOfRecordAsync()).ShouldBe("b");
         (await RecoverAsync()).ShouldBe([1, 2]);
-        Rig["first"].KnowsRecords = true;
+        Rig["first"].MaxLevel = FeatureLevel.Current;
         await new RecordMover(Connect().Journal).SettleAsync(default);
         (await FindClusterOfRecordAsync()).ShouldBe("c");
 
@@ -153,7 +154,7 @@ public sealed class UnsettledMoveTests : ActorsRig
     public async Task An_export_and_a_settled_record_show_what_a_cluster_without_records_has_lost()
     {
         var actor = await PersistAsync(1, 2);
-        Rig["b"].KnowsRecords = false;
+        Rig["b"].MaxLevel = FeatureLevel.IdRecords - 1;
         await Rig.AddAsync("b");
         await actor.PersistAsync([1, 2, 3]);
         var backup = SaveBackup("b");
@@ -211,9 +212,9 @@ public sealed class UnsettledMoveTests : ActorsRig
 
     private async Task AddWithoutRecordsAsync(string name, string relieves)
     {
-        Rig[name].KnowsRecords = false;
+        Rig[name].MaxLevel = FeatureLevel.IdRecords - 1;
         await Rig.AddAsync(name, relieves);
-        Rig[name].KnowsRecords = true;
+        Rig[name].MaxLevel = FeatureLevel.Current;
     }
 
     private async Task<long[]> QueryAsync(JournalProcess? reader = null) =>

@@ -12,10 +12,10 @@ namespace ActorQuorum.Tests.Journals.Slicing;
 /// <summary>The id of these tests has events 1 and 2 in the first cluster, and event 3 in cluster b.</summary>
 public sealed class WrongClusterTests : IAsyncLifetime
 {
-    private static readonly string s_id = ClustersRig.LateId;
+    private static readonly string s_id = FakeJournalClusters.LateId;
 
-    private readonly ClustersRig _rig = new();
-    private JournalRig _beforeGrowth = null!;
+    private readonly FakeJournalClusters _rig = DiskJournalCluster.CreateClusters();
+    private FakeJournalCluster _beforeGrowth = null!;
     private JournalProcess _running = null!;
     private string _stayingId = null!;
 
@@ -23,9 +23,9 @@ public sealed class WrongClusterTests : IAsyncLifetime
     {
         _running = _rig.Start();
         await _running.WriteAsync(s_id, 1);
-        _beforeGrowth = _rig["first"].Restore(clusterId: 77);
+        _beforeGrowth = _rig["first"].Copy(clusterId: 77);
         await _running.WriteAsync(s_id, 2);
-        _stayingId = ClustersRig.FindId(await _rig.AddAsync("b"), "first");
+        _stayingId = FakeJournalClusters.FindId(await _rig.AddAsync("b"), "first");
         await _running.WriteAsync(s_id, 3);
     }
 
@@ -68,7 +68,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [Fact]
     public async Task An_empty_cluster_in_the_place_of_another_is_named()
     {
-        _rig["b"] = new() { ClusterId = _rig["b"].ClusterId };
+        _rig["b"] = new DiskJournalCluster(_rig["b"].ClusterId);
 
         await AllShouldFailAsync("cluster 'b' holds no part of the journal");
         await _running.WriteAsync(_stayingId, 1);
@@ -77,7 +77,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_cluster_of_another_journal_is_named()
     {
-        var other = new ClustersRig();
+        var other = DiskJournalCluster.CreateClusters();
         await other.AddAsync("b");
         _rig["b"] = other["b"];
 
@@ -97,7 +97,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [Fact]
     public async Task Clusters_that_are_swapped_before_the_journal_grows_are_noticed()
     {
-        _rig["first"] = new();
+        _rig["first"] = new DiskJournalCluster();
         _rig["b"] = _beforeGrowth;
 
         (await FailAsync(_rig.Start("b").RecoverAsync(s_id))).ShouldStartWith("cluster 'b' has data with the key prefix");
@@ -106,7 +106,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_restored_cluster_serves_once_it_is_accepted_and_a_projection_can_resume()
     {
-        var backup = _rig["b"].Restore(clusterId: 88);
+        var backup = _rig["b"].Copy(clusterId: 88);
         await _running.WriteAsync(s_id, 4);
         var offset = (await _running.QueryAsync())[^1].OffsetText;
         _rig["b"] = backup;
@@ -141,7 +141,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     public async Task A_lost_replacement_names_each_cluster_that_could_have_had_it()
     {
         await _rig.AddAsync("c", relieves: "b");
-        var backup = _rig["c"].Restore(clusterId: 88);
+        var backup = _rig["c"].Copy(clusterId: 88);
         await _running.WriteAsync(s_id, 4);
         await _running.DeleteAsync(s_id, 2);
 
@@ -156,11 +156,11 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [InlineData(true)]
     public async Task A_recovery_fails_if_a_restore_has_lost_what_replaced_the_deleted_events(bool isBackupLater)
     {
-        var backup = _rig["b"].Restore(clusterId: 88);
+        var backup = _rig["b"].Copy(clusterId: 88);
         await _running.DeleteAsync(s_id, 2);
         (await _running.RecoverAsync(s_id)).ShouldBe([3]);
 
-        _rig["b"] = isBackupLater ? _rig["b"].Restore(clusterId: 88) : backup;
+        _rig["b"] = isBackupLater ? _rig["b"].Copy(clusterId: 88) : backup;
         await _rig.AcceptAsync("b");
 
         (await _running.RecoverAsync(s_id, from: 3)).ShouldBe([3]);
