@@ -10,8 +10,8 @@ using Akka.Remote.Transport;
 namespace ActorQuorum.Hosting;
 
 /// <summary>
-/// An unbounded mailbox that counts queued peer messages in <see cref="InboundLoad"/>. Both the node's actors and Akka.Remote's actors
-/// use it.
+/// An unbounded Akka.NET mailbox that counts the bytes of its queued messages from other nodes in <see cref="InboundLoad"/>, for
+/// backpressure on incoming connections. Both the node's actors and Akka.Remote's actors use it.
 /// </summary>
 internal sealed class ActorMailbox(Settings settings, Config config)
     : MailboxType(settings, config), IProducesMessageQueue<ActorMailbox.Queue>
@@ -31,9 +31,9 @@ internal sealed class ActorMailbox(Settings settings, Config config)
 
         public void Enqueue(IActorRef receiver, Envelope envelope)
         {
-            // Optionally drop messages that Akka handles itself, such as PoisonPill and Identify. They would let external code stop the
-            // actor. They also bypass TurnActor.Receive, so EndTurn might not be called. Terminated is kept, because DeathWatch needs
-            // it.
+            // Optionally drop messages that Akka handles itself, such as PoisonPill and Identify, because they would let external code stop
+            // the actor. They also bypass TurnActor.Receive, so the actor might never call EndTurn to finish its current batch of messages.
+            // Terminated is kept, because DeathWatch needs it.
             if (refusesAutoReceived && envelope.Message is IAutoReceivedMessage and not Terminated) return;
             if (load is not null && SizeOf(envelope.Message) is >= 0 and var size) load.Add(size);
             _messages.Enqueue(envelope);

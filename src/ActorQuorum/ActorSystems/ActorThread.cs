@@ -4,7 +4,10 @@ using Akka.Dispatch;
 
 namespace ActorQuorum.Hosting;
 
-/// <summary>A thread that runs the actors of one dispatcher, and sleeps in the kernel when there is nothing to run.</summary>
+/// <summary>
+/// An Akka.NET executor that runs all actors of one dispatcher on a single dedicated thread. When there is nothing to run, the thread
+/// blocks on an event instead of spinning.
+/// </summary>
 #pragma warning disable CA1001 // Work queued after shutdown may still set _wake, so it is left to the finalizer.
 internal sealed class ActorThread : ExecutorService
 #pragma warning restore CA1001

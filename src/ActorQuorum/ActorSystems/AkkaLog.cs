@@ -6,8 +6,9 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace ActorQuorum.Hosting;
 
 /// <summary>
-/// Writes Akka's log events to the node's log on the calling thread. An actor-based logger would slow down startup. Akka.Remote logs
-/// several warnings per second while a member is down, so its events are demoted to debug level.
+/// An Akka.NET logger that forwards Akka's log events to the node's <see cref="ILoggerFactory"/>. It runs on the calling thread, because an
+/// actor-based logger would slow down startup. Akka.Remote's events are demoted to debug level, because it logs several warnings per second
+/// while a member is down.
 /// </summary>
 internal sealed class AkkaLog : MinimalLogger
 {

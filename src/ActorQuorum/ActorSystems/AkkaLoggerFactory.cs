@@ -8,8 +8,8 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 namespace ActorQuorum.Hosting;
 
 /// <summary>
-/// Publishes log lines to an actor system's event stream, with their templates and arguments. The system's log level applies, and
-/// the category becomes the event's source.
+/// An <see cref="ILoggerFactory"/> that publishes log messages to an actor system's event stream, with their templates and arguments, so
+/// that they reach the loggers configured in Akka.NET. The system's log level applies, and the category becomes the event's source.
 /// </summary>
 internal sealed class AkkaLoggerFactory(ActorSystem system) : ILoggerFactory
 {
@@ -30,7 +30,7 @@ internal sealed class AkkaLoggerFactory(ActorSystem system) : ILoggerFactory
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        // Akka has no trace level. As debug lines, the heartbeats would hide everything else.
+        // Akka has no trace level. Trace messages are dropped, because at debug level the heartbeats would drown out everything else.
         public bool IsEnabled(LogLevel logLevel) =>
             logLevel is not (LogLevel.Trace or LogLevel.None) && ToAkka(logLevel) >= system.EventStream.LogLevel;
 
@@ -65,7 +65,9 @@ internal sealed class AkkaLoggerFactory(ActorSystem system) : ILoggerFactory
         };
     }
 
-    /// <summary>Carries its own text, because not every <c>akka.logger-formatter</c> understands named arguments.</summary>
+    /// <summary>
+    /// A log message that carries its already formatted text, because not every <c>akka.logger-formatter</c> understands named arguments.
+    /// </summary>
     private sealed class Message(string template, object[] arguments, string text)
         : LogMessage(DefaultLogMessageFormatter.Instance, template)
     {
@@ -76,7 +78,10 @@ internal sealed class AkkaLoggerFactory(ActorSystem system) : ILoggerFactory
         public override string ToString() => text;
     }
 
-    /// <summary>Akka's loggers take the category, such as Serilog's <c>SourceContext</c>, from the name of the event's class.</summary>
+    /// <summary>
+    /// A fake <see cref="Type"/> whose name is the log category. Akka's loggers take the category, such as Serilog's <c>SourceContext</c>,
+    /// from the name of the event's class.
+    /// </summary>
     private sealed class CategoryType(string category) : TypeDelegator(typeof(AkkaLoggerFactory))
     {
         public override string FullName => category;

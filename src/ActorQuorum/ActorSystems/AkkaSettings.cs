@@ -8,10 +8,15 @@ using ConfigurationException = ActorQuorum.Configuration.ConfigurationException;
 
 namespace ActorQuorum.Hosting;
 
-/// <summary>Builds the Akka settings of a node from the <c>akka { }</c> section, the options and <c>NodeSystem.conf</c>.</summary>
+/// <summary>
+/// Builds and validates the Akka.NET configuration with which <see cref="NodeSystem"/> starts a node's actor system. It combines the user's
+/// <c>akka { }</c> section, values derived from the node's options, and the defaults in <c>NodeSystem.conf</c>.
+/// </summary>
 internal static class AkkaSettings
 {
-    /// <summary>Room for the actor's path and Akka's envelopes around a message of <c>limits.frame-size</c>.</summary>
+    /// <summary>
+    /// The space that an Akka.Remote frame needs for the actor path and envelopes, in addition to <c>limits.frame-size</c>.
+    /// </summary>
     public const int EnvelopeBytes = 64 << 10;
 
     // A connection's send queue must fit in a single array.
@@ -44,7 +49,8 @@ internal static class AkkaSettings
         AppendRuntime(text, options);
         var nodeSettings = ConfigurationFactory.ParseString(text.ToString()).WithFallback(AkkaDefaults.Settings);
 
-        // Akka's own lines go to the node's log, which passes them on to the loggers that the user has named.
+        // Route Akka's own log events to the node's logger factory, which forwards them to the loggers that the user listed in
+        // akka.loggers.
         var settings = NamedLoggers.Replace(options.Akka ?? Config.Empty, typeof(AkkaLog)).WithFallback(nodeSettings);
 
         // Akka starts the stdout logger first and gives it a separate log level. Keep the two levels equal.
@@ -56,7 +62,7 @@ internal static class AkkaSettings
         ? Type.GetType(name)
         : Type.GetType($"{name}, Akka") ?? Type.GetType($"{name}, Akka.Remote");
 
-    /// <summary>The error has no file or line, because Akka's settings do not record their origin.</summary>
+    /// <summary>Creates a configuration error without a file or line, because Akka's settings do not record their origin.</summary>
     public static ConfigurationException CreateError(string problem, Exception? cause = null) =>
         new("the akka section", line: 0, problem, cause);
 
@@ -73,7 +79,7 @@ internal static class AkkaSettings
         if (settings.GetBoolean("akka.actor.serialize-messages"))
             throw CreateError("akka.actor.serialize-messages must be off: messages inside a node have no serializer.");
 
-        // Akka.NET users know this setting. Ignoring it would leave the connections unencrypted.
+        // Akka.NET users often enable TLS with this DotNetty setting. Ignoring it silently would leave the connections unencrypted.
         if (settings.GetBoolean($"{DotNetty}.enable-ssl") && !settings.GetStringList("akka.remote.enabled-transports").Contains(DotNetty))
             throw CreateError($"{DotNetty}.enable-ssl has no effect, because nodes do not use DotNetty: set akka.remote.socket.tls.");
 
@@ -109,7 +115,7 @@ internal static class AkkaSettings
         }
     }
 
-    /// <summary>Akka.Remote's start can hang if one of these classes is missing.</summary>
+    /// <summary>Checks that the transport and adapter classes exist, because Akka.Remote can hang at startup if one is missing.</summary>
     private static void CheckTransportClasses(Config settings, string transport)
     {
         var adapters = settings.GetStringList($"{transport}.applied-adapters", []).Select(name => $"akka.remote.adapters.{name}");

@@ -6,7 +6,10 @@ using Akka.Dispatch;
 
 namespace ActorQuorum.Hosting;
 
-/// <summary>The event loops of one actor system. Executors look up this object in the system's setup.</summary>
+/// <summary>
+/// A registry of the named <see cref="EventLoop"/> instances on which the dispatchers of one actor system run their actors. It is passed to
+/// Akka as a <c>Setup</c>, where <see cref="EventLoopExecutor"/> finds it.
+/// </summary>
 internal sealed class EventLoops(Action<Exception> onError) : Setup
 {
     private readonly ConcurrentDictionary<string, Lazy<EventLoop>> _loops = new(StringComparer.Ordinal);

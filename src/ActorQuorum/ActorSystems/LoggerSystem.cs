@@ -7,9 +7,12 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Hosting;
 
 /// <summary>
-/// Runs the loggers of <c>akka.loggers</c> in a local actor system. In the node's system they would miss the first and last lines,
-/// stop at each internal restart, and block the node's event loop while they write.
+/// A separate, local actor system that hosts the logger actors listed in <c>akka.loggers</c>, on behalf of <see cref="NodeLog"/>.
 /// </summary>
+/// <remarks>
+/// In the node's own actor system, the loggers would miss the first and last log lines, stop at each internal restart of the node, and
+/// block the node's event loop while they write.
+/// </remarks>
 internal sealed class LoggerSystem : IAsyncDisposable
 {
     public const int MaxQueuedLines = 4096;
@@ -45,7 +48,7 @@ internal sealed class LoggerSystem : IAsyncDisposable
 
     public ILoggerFactory Loggers { get; }
 
-    /// <summary>Returns whether the loggers have room for another line. If not, the line counts as dropped.</summary>
+    /// <summary>Returns whether every logger's mailbox can accept another line. If not, the line is counted as dropped.</summary>
     public bool TryAdmit()
     {
         if (Array.Exists(_actors, actor => actor.Underlying.NumberOfMessages >= MaxQueuedLines))

@@ -6,7 +6,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Hosting;
 
-/// <summary>Decides which loggers of <c>akka.loggers</c> must run, so that no line reaches the same log twice.</summary>
+/// <summary>
+/// Reads and rewrites the <c>akka.loggers</c> setting. A node already logs to the application's <see cref="ILoggerFactory"/>, so
+/// <see cref="NodeLog"/> starts only those configured Akka loggers that would not write each line to the same destination a second time.
+/// </summary>
 internal static class NamedLoggers
 {
     private const string Key = "akka.loggers";
@@ -14,7 +17,9 @@ internal static class NamedLoggers
 
     private static readonly string[] s_libraries = ["Serilog", "NLog"];
 
-    /// <summary>Returns the named loggers, except those whose output the program's factory already writes to.</summary>
+    /// <summary>
+    /// Returns the configured logger classes, except those whose destination the application's logger factory already covers.
+    /// </summary>
     /// <exception cref="InvalidOperationException">A logger's class cannot be found.</exception>
     public static Type[] Select(Config section, ILoggerFactory program) =>
     [
@@ -27,13 +32,13 @@ internal static class NamedLoggers
             .Distinct(),
     ];
 
-    /// <summary>Returns the section with other loggers in place of the named ones. An empty list stays empty.</summary>
+    /// <summary>Returns the section with <c>akka.loggers</c> set to <paramref name="loggers"/>. An empty list stays empty.</summary>
     public static Config Replace(Config section, params Type[] loggers)
     {
         var names = string.Join(", ", loggers.Select(type => $"\"{type.AssemblyQualifiedName}\""));
         if (section.GetStringList(Key, []).Count > 0) section = Override(section, $"{Key} = [{names}]");
 
-        // The node formats its lines itself, so a program such as aq needs no package for this class.
+        // The node formats its log lines itself, so use Akka's default formatter. An application such as aq then needs no Serilog package.
         return IsClassOf("Serilog", "LogMessageFormatter", section.GetString(FormatterKey, ""))
             ? Override(section, $"{FormatterKey} = \"{ConfigurationFactory.Default().GetString(FormatterKey)}\"")
             : section;
@@ -51,7 +56,8 @@ internal static class NamedLoggers
 
     private static bool WritesTo(ILoggerFactory program, string library)
     {
-        // Microsoft's factory has no public list of its providers. If these properties change, lines are doubled but not lost.
+        // Microsoft's LoggerFactory does not expose its providers, so use reflection. If these properties change, lines are duplicated, not
+        // lost.
         var logger = program.CreateLogger("ActorQuorum.Node");
         var providers = (GetProperty(logger, "Loggers") as IEnumerable)?.OfType<object>() ?? [];
         return providers.Select(provider => GetProperty(provider, "Logger")).Append(logger)

@@ -3,9 +3,13 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Hosting;
 
-/// <summary>A node's log. Each line goes to the program's logger factory, and to the loggers of <c>akka.loggers</c>.</summary>
+/// <summary>
+/// The logger factory of a node. It writes each line both to the application's logger factory and to any Akka loggers that are configured
+/// in <c>akka.loggers</c>, which run in a <see cref="LoggerSystem"/>.
+/// </summary>
 internal sealed class NodeLog(ILoggerFactory program, LoggerSystem? named) : ILoggerFactory, IAsyncDisposable
 {
+    /// <summary>Creates the factory, and starts the configured Akka loggers if any are needed.</summary>
     /// <exception cref="Configuration.ConfigurationException">A logger cannot start.</exception>
     public static async Task<NodeLog> StartAsync(Config? section, ILoggerFactory program)
     {
@@ -29,10 +33,10 @@ internal sealed class NodeLog(ILoggerFactory program, LoggerSystem? named) : ILo
 
     public void AddProvider(ILoggerProvider provider) => program.AddProvider(provider);
 
-    /// <summary>Lets the named loggers write their last lines, and stops them.</summary>
+    /// <summary>Lets the Akka loggers write their queued lines, and stops them.</summary>
     public ValueTask DisposeAsync() => named?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    /// <summary>Does nothing, because the program owns its factory.</summary>
+    /// <summary>Does nothing, because the application owns its logger factory.</summary>
     public void Dispose()
     {
     }

@@ -12,7 +12,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Hosting;
 
-/// <summary>Starts the actor system of a node. Each node has its own, which listens for the other members.</summary>
+/// <summary>
+/// Creates the Akka.NET actor system of a cluster node. Each node has its own system, which accepts connections from the other members
+/// through Akka.Remote. Startup failures are translated into errors that an operator can act on.
+/// </summary>
 internal static class NodeSystem
 {
     /// <summary>The name of every node's actor system. It is part of the members' addresses.</summary>
@@ -20,7 +23,7 @@ internal static class NodeSystem
 
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Like <see cref="Create"/>, but first waits until the name on which the system listens resolves.</summary>
+    /// <summary>Like <see cref="Create"/>, but first waits until the host name to listen on resolves.</summary>
     public static async Task<ActorSystem> CreateAsync(NodeSystemOptions options, CancellationToken cancellationToken)
     {
         var resolved = await PeerListening.ResolveAsync(options, cancellationToken).ConfigureAwait(false);
@@ -34,7 +37,10 @@ internal static class NodeSystem
     /// <exception cref="Configuration.ConfigurationException">The <c>akka { }</c> section contains an unsupported value.</exception>
     public static ActorSystem Create(NodeSystemOptions options) => Start(options, isTrial: false);
 
-    /// <summary>Starts and stops the loggers and the system without opening a port. Throws what a real start would throw.</summary>
+    /// <summary>
+    /// Validates the configuration with a dry run: starts and stops the loggers and the actor system without opening a port. Throws the
+    /// same exceptions as a real start.
+    /// </summary>
     public static async Task CheckAsync(NodeSystemOptions options)
     {
         var log = await NodeLog.StartAsync(options.Akka, options.Loggers).ConfigureAwait(false);
@@ -96,6 +102,7 @@ internal static class NodeSystem
     private static Exception Innermost(Exception cause) => cause.InnerException is { } inner ? Innermost(inner) : cause;
 }
 
+/// <summary>The settings with which <see cref="NodeSystem"/> creates an actor system.</summary>
 internal sealed record NodeSystemOptions
 {
     /// <summary>The address at which the other members reach this node. If the port is zero, the OS chooses one.</summary>
@@ -110,9 +117,10 @@ internal sealed record NodeSystemOptions
     /// <summary>Whether to allow listening on a non-loopback address without TLS.</summary>
     public bool IsInsecure { get; init; }
 
+    /// <summary>Whether messages between members may use the direct path (the "lane") of an open connection.</summary>
     public bool HasLanes { get; init; } = true;
 
-    /// <summary>The clock by which a connection counts as slow or stalled. Null is the system's.</summary>
+    /// <summary>The clock used to detect slow or stalled connections. Null means the system clock.</summary>
     public TimeProvider? LinkTime { get; init; }
 
     public NodeRuntime Runtime { get; init; } = NodeRuntime.Loop;
@@ -122,7 +130,7 @@ internal sealed record NodeSystemOptions
     /// <summary>The <c>akka { }</c> section of the configuration file, if any.</summary>
     public Config? Akka { get; init; }
 
-    /// <summary>The program's frame transport, if it has one.</summary>
+    /// <summary>The setup for the application's custom frame transport, if it supplies one.</summary>
     public Setup? Frames { get; init; }
 
     public required ILoggerFactory Loggers { get; init; }

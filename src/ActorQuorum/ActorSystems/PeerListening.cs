@@ -7,12 +7,15 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Hosting;
 
-/// <summary>Determines where a node listens for peers. This precedes Akka's start, which cannot wait long or be cancelled.</summary>
+/// <summary>
+/// Resolves the host name on which a node listens for other members. <see cref="NodeSystem"/> does this before it starts Akka, because DNS
+/// may take long to know the name, and Akka's startup can neither wait that long nor be cancelled.
+/// </summary>
 internal static class PeerListening
 {
     private const string Section = "akka.remote.socket";
 
-    /// <summary>Returns the options with an IP address in place of the name to listen on.</summary>
+    /// <summary>Returns the options with the host name to listen on replaced by its IP address.</summary>
     /// <exception cref="IOException">The name did not resolve to an address of this machine in time.</exception>
     public static async Task<NodeSystemOptions> ResolveAsync(NodeSystemOptions options, CancellationToken cancellationToken)
     {
@@ -34,7 +37,7 @@ internal static class PeerListening
         }
     }
 
-    /// <summary>Returns null if the node uses another transport, or if a value is invalid. Akka's start reports such a value.</summary>
+    /// <summary>Returns null if the node uses another transport, or if a setting is invalid, which Akka reports later at startup.</summary>
     private static SocketTransportOptions? ReadSocketOptions(NodeSystemOptions options)
     {
         try
@@ -50,7 +53,10 @@ internal static class PeerListening
         }
     }
 
-    /// <summary>Akka ignores unknown keys, and users know keys of other transports, such as <c>public-hostname</c>.</summary>
+    /// <summary>
+    /// Warns about unknown keys, which Akka would ignore silently. Users often copy keys of other transports, such as
+    /// <c>public-hostname</c>.
+    /// </summary>
     private static void WarnOfUnknownKeys(Config? settings, ILogger logger)
     {
         var known = AkkaDefaults.Settings.GetValue(Section).GetObject().Items;

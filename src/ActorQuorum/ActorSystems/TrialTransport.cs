@@ -7,7 +7,10 @@ using AkkaTransport = Akka.Remote.Transport.Transport;
 
 namespace ActorQuorum.Hosting;
 
-/// <summary>Creates the configured transport, which then validates its settings, but never lets it listen.</summary>
+/// <summary>
+/// An Akka.Remote transport for a dry run of the configuration (<see cref="NodeSystem.CheckAsync"/>). It constructs the configured
+/// transport, so that the transport validates its settings, but never lets it listen or connect.
+/// </summary>
 internal sealed class TrialTransport : AkkaTransport
 {
     private readonly AkkaTransport _configured;
@@ -22,7 +25,7 @@ internal sealed class TrialTransport : AkkaTransport
         MaximumPayloadBytes = _configured.MaximumPayloadBytes;
     }
 
-    /// <summary>Returns the settings with this class around each enabled transport.</summary>
+    /// <summary>Returns the settings with each enabled transport wrapped in this class.</summary>
     public static Config WrapAll(Config settings)
     {
         var complete = settings.WithFallback(AkkaKeys.Reference);

@@ -4,7 +4,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors;
 
-/// <summary>Where a node's actors run, and how they reach each other. The simulator replaces all four arguments.</summary>
+/// <summary>
+/// The environment that the five actors of a node share: their actor system, clock and disk threads, references to each other, and a few
+/// thread-safe flags that save messages. The deterministic simulator replaces all four arguments with fakes.
+/// </summary>
 /// <param name="system">The node's own actor system.</param>
 /// <param name="time">The node's only clock. Its timestamps are monotonic.</param>
 /// <param name="lifetime">Stops all actors when one of them fails.</param>
@@ -28,8 +31,8 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
     public TimeSpan Now => time.GetElapsedTime(_started);
 
     /// <summary>
-    /// Given an actor's mailbox size, returns how many messages the actor may handle in its next turn (see <see cref="TurnActor"/>). If
-    /// null, the configured limit applies.
+    /// Given an actor's mailbox size, returns how many messages the actor may handle in its next mailbox batch (see
+    /// <see cref="TurnActor"/>). If null, the configured limit applies.
     /// </summary>
     public Func<int, int>? LimitTurn { get; set; }
 
@@ -46,40 +49,50 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
 
     public IActorRef Upkeep { get; set; } = ActorRefs.Nobody;
 
-    /// <summary>The write to the log that is under way.</summary>
+    /// <summary>
+    /// Tracks the write-ahead log write in progress. A follower holds back new commands until it completes, to batch them.
+    /// </summary>
     public Round LogWrite { get; } = new();
 
-    /// <summary>Whether this leader's rounds spend their time in the network, where they can overlap.</summary>
+    /// <summary>
+    /// Whether this leader's commit latency is dominated by the network. Batches are then pipelined instead of waiting for each other.
+    /// </summary>
     public bool IsQuorumFar { get => _isQuorumFar; set => _isQuorumFar = value; }
 
-    /// <summary>Whether the StorageActor wants a tick. It says so after each turn, and the ClockActor clears the flag.</summary>
+    /// <summary>
+    /// Whether the <see cref="StorageActor"/> needs a tick. That actor sets the flag after each mailbox batch, and the
+    /// <see cref="ClockActor"/> clears it.
+    /// </summary>
     public bool IsStorageBusy { get => _isStorageBusy; set => _isStorageBusy = value; }
 
-    /// <summary>The same for the UpkeepActor.</summary>
+    /// <summary>Whether the <see cref="UpkeepActor"/> needs a tick. It works like <see cref="IsStorageBusy"/>.</summary>
     public bool IsUpkeepBusy { get => _isUpkeepBusy; set => _isUpkeepBusy = value; }
 
-    /// <summary>When the UpkeepActor wants a tick although it is idle.</summary>
+    /// <summary>The time at which the <see cref="UpkeepActor"/> needs a tick even if it is idle.</summary>
     public TimeSpan UpkeepDueAt
     {
         get => new(Volatile.Read(ref _upkeepDueAt));
         set => Volatile.Write(ref _upkeepDueAt, value.Ticks);
     }
 
-    /// <summary>When the core's next heartbeat or election is due.</summary>
+    /// <summary>The time at which the Raft core's next heartbeat or election is due.</summary>
     public TimeSpan CoreDueAt
     {
         get => new(Volatile.Read(ref _coreDueAt));
         set => Volatile.Write(ref _coreDueAt, value.Ticks);
     }
 
-    /// <summary>The total time of the ticks that <see cref="IdleTicks"/> has left out.</summary>
+    /// <summary>The total duration of the timer ticks that <see cref="IdleTicks"/> has skipped.</summary>
     public TimeSpan SkippedTime
     {
         get => new(Volatile.Read(ref _skippedTime));
         set => Volatile.Write(ref _skippedTime, value.Ticks);
     }
 
-    /// <summary>Whether the UpkeepActor knows that new values are waiting. The StorageActor sets it when it wakes that actor.</summary>
+    /// <summary>
+    /// Whether the <see cref="UpkeepActor"/> already knows that new values are waiting to be written to value files. The
+    /// <see cref="StorageActor"/> sets this flag when it wakes that actor, so that it sends only one wake-up message.
+    /// </summary>
     public bool AreValuesBeingWritten
     {
         get => _areValuesBeingWritten;

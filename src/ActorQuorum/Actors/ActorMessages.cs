@@ -8,17 +8,19 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Actors;
 
-// The messages between the actors of one node, by receiver. They are never serialized.
+// The messages that the actors of one node exchange, grouped by receiver. They are never serialized. The NodeActor routes requests, the
+// ElectionActor runs the Raft core, the StorageActor writes the log and applies entries, and the MaintenanceActor does background work on
+// files. A "turn" is one batch of mailbox messages (see TurnActor).
 
 // To the NodeActor. The other actors get ticks too.
 
-/// <summary>Sent once per heartbeat interval.</summary>
+/// <summary>A periodic tick, sent once per heartbeat interval.</summary>
 internal sealed record NodeTick
 {
     public static NodeTick Instance { get; } = new();
 }
 
-/// <summary>A write to the log has ended, and commands were waiting for that.</summary>
+/// <summary>A write to the log has completed, so the commands that were held back for the next batch can be sent.</summary>
 internal sealed record RoundEnded
 {
     public static RoundEnded Instance { get; } = new();
@@ -26,7 +28,9 @@ internal sealed record RoundEnded
 
 internal sealed record RequestCancelled(Request Request);
 
-/// <summary>The effects of a turn of the core that concern requests or duties. A turn that only commits entries has none.</summary>
+/// <summary>
+/// The outputs of one turn of the Raft core that affect requests or background tasks. A turn that only commits entries sends none.
+/// </summary>
 internal sealed record ElectionTurn(
     ImmutableArray<Refused> Refused, ImmutableArray<ReadReady> Reads, ImmutableArray<RoleChange> RoleChanges, CoreStatus Status)
 {
@@ -50,7 +54,9 @@ internal sealed record ElectionWork(ImmutableArray<object> Messages);
 /// <summary>Changes to write to the log, and the commands among them for which a request on this node waits.</summary>
 internal sealed record PersistWork(PersistRequest Persist, ImmutableArray<Accepted> Accepted);
 
-/// <summary>This node has appended an entry with the outcomes of these requests, in this order.</summary>
+/// <summary>
+/// This leader has appended the entry that holds the results of these processor (user command handler) calls, in this order.
+/// </summary>
 internal sealed record OutcomesAppended(long Index, long Term, long[] RequestIds);
 
 /// <summary>Committed entries to apply, in log order.</summary>
@@ -58,12 +64,13 @@ internal sealed record ApplyWork(ImmutableArray<Entry> Entries);
 
 internal sealed record BackgroundWorkDone(TimeSpan StartedAt);
 
+/// <summary>Resumes applying committed entries after a pause.</summary>
 internal sealed record ApplyMore
 {
     public static ApplyMore Instance { get; } = new();
 }
 
-/// <summary>Background work on the index files has taken a step.</summary>
+/// <summary>A background job has produced a change to the LSM tree's files, which the state machine should publish.</summary>
 internal sealed record IndexAdvanced
 {
     public static IndexAdvanced Instance { get; } = new();
@@ -77,7 +84,7 @@ internal sealed record SnapshotRequested
     public static SnapshotRequested Instance { get; } = new();
 }
 
-/// <summary>This node's state is wrong, and the leader's must replace it.</summary>
+/// <summary>This node's state has diverged, and must be replaced by a snapshot from the leader.</summary>
 internal sealed record StateWanted;
 
 /// <summary>A leader's snapshot is durable and replaces this node's state.</summary>
@@ -86,7 +93,9 @@ internal sealed record InstallState(IStateRestore Restore, SnapshotMetadata Meta
 /// <summary>Writes the pending batch and closes the log cleanly.</summary>
 internal sealed record StopStorage(Action Stopped);
 
-/// <summary>Asks for a snapshot without the usual pause, so that replaced index files can be deleted.</summary>
+/// <summary>
+/// Requests an immediate snapshot, because SSTables that a merge has replaced can be deleted only when no snapshot lists them.
+/// </summary>
 internal sealed record FilesReplaced
 {
     public static FilesReplaced Instance { get; } = new();
@@ -98,16 +107,21 @@ internal sealed record ValuesMoved
     public static ValuesMoved Instance { get; } = new();
 }
 
-/// <summary>An applied entry is unreadable or must leave the log, so a snapshot must replace it.</summary>
+/// <summary>The applied entry at this index is unreadable or must be removed from the log, so a snapshot must cover it.</summary>
 internal sealed record SnapshotNeeded(long Index);
 
-/// <summary>Journal data deleted before this revision must leave the files. The published state is compacted there.</summary>
+/// <summary>
+/// Journal events deleted before this revision must be erased from the files. The published state is already compacted up to it.
+/// </summary>
 internal sealed record PurgeWanted(long Revision);
 
-/// <summary>The commands in the log that refuse an earlier entry, and that the state machine has not reached yet.</summary>
+/// <summary>
+/// The discard commands (<c>aq give-up</c>) that are in the log but not applied yet. Each can reject an earlier entry that blocks the state
+/// machine.
+/// </summary>
 internal sealed record GiveUpsChanged(ImmutableArray<LoggedGiveUp> Logged);
 
-// To the UpkeepActor.
+// To the MaintenanceActor.
 
 internal sealed record TakeSnapshot(IStateCapture Capture, SnapshotMetadata Metadata);
 
@@ -134,6 +148,7 @@ internal sealed record CancelExport(ExportRequest Request);
 /// <summary>A caller has finished reading a snapshot, or stopped early.</summary>
 internal sealed record ExportEnded(SnapshotExport Export);
 
+/// <summary>The maintenance disk thread has finished its current job.</summary>
 internal sealed record UpkeepDiskDone
 {
     public static UpkeepDiskDone Instance { get; } = new();

@@ -2,23 +2,29 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Actors;
 
+/// <summary>The kinds of background maintenance that a full disk can block.</summary>
 internal enum UpkeepWork
 {
     Snapshot,
     Merge,
 }
 
-/// <summary>Keeps <see cref="ProblemKind.UpkeepBlocked"/> up to date. Only the UpkeepActor uses it.</summary>
+/// <summary>
+/// Reports <see cref="ProblemKind.UpkeepBlocked"/> to the operator when snapshots or merges (LSM compactions) keep failing for lack of disk
+/// space. Only the <see cref="UpkeepActor"/> uses it.
+/// </summary>
 internal sealed class BlockedUpkeep(ActorHost context, Replica node)
 {
     private const string Remedy = "Remove other files from the disk or enlarge it, or delete keys and compact.";
 
-    /// <summary>Work often fails once, and succeeds after the next snapshot has freed some files.</summary>
+    /// <summary>
+    /// How long failures must persist to be reported. Work often fails once, and succeeds after the next snapshot has freed files.
+    /// </summary>
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(5);
 
     private readonly SortedDictionary<UpkeepWork, (TimeSpan Since, string Reason)> _blocked = [];
 
-    /// <summary>Call this each time that the work fails for lack of room.</summary>
+    /// <summary>Records that the work has failed for lack of disk space. Call this method after each failure.</summary>
     public void Report(UpkeepWork work, string reason)
     {
         var since = _blocked.TryGetValue(work, out var earlier) ? earlier.Since : context.Now;

@@ -3,11 +3,12 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors;
 
+/// <summary>The messages of the <see cref="ClockActor"/>: timer events, and acknowledgements of the ticks that it has sent.</summary>
 internal enum ClockMessage
 {
     TimerFired,
 
-    /// <summary>The timer has left out one or more events before this one.</summary>
+    /// <summary>The timer has fired after skipping one or more events, because the node was idle.</summary>
     TimerFiredAfterRest,
 
     ElectionTicked,
@@ -16,9 +17,13 @@ internal enum ClockMessage
 }
 
 /// <summary>
-/// Sends ticks to the ElectionActor and the NodeActor, and to the other actors while they are busy. A pending tick is not repeated, and is
-/// queued behind earlier messages. A node that was paused therefore handles the leader's messages before it checks its election timeout.
+/// Turns timer events into ticks for the <see cref="ElectionActor"/> and the <see cref="NodeActor"/>, and for the other actors while they
+/// are busy.
 /// </summary>
+/// <remarks>
+/// Those two actors get no new tick until they have acknowledged the previous one, and a tick is queued behind earlier messages. After a
+/// process pause, a node therefore handles the leader's queued messages before it checks its election timeout.
+/// </remarks>
 internal sealed class ClockActor(ActorHost context) : TurnActor(context, int.MaxValue)
 {
     /// <summary>Clock ticks per heartbeat interval. More would make election deadlines more precise, but wake an idle node more.</summary>

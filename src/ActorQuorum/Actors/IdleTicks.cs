@@ -6,12 +6,17 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <summary>
-/// Passes the timer's events to the ClockActor. An idle node skips the events before the core's next deadline. New work does not wake the
-/// timer, so the gap between two events stays short. Only the timer's thread uses this class.
+/// Forwards timer events to the <see cref="ClockActor"/>, and saves CPU on an idle node by skipping the events before the Raft core's next
+/// deadline.
 /// </summary>
+/// <remarks>
+/// New work does not wake the timer, so the gap between two events is kept short. Only the timer's thread uses this class.
+/// </remarks>
 internal sealed class IdleTicks(ActorHost context, Replica node, PendingRequests pending) : ISkipsTicks
 {
-    /// <summary>Stays well below half an election timeout, because the core treats such a gap as a pause of the process.</summary>
+    /// <summary>
+    /// The longest gap between events. It is well below half an election timeout, which the Raft core would treat as a process pause.
+    /// </summary>
     private readonly TimeSpan _maxGap =
         TimeSpan.FromTicks(Math.Min(node.Options.Election.Timeout.Ticks / 4, 2 * node.Options.Election.Heartbeat.Ticks));
 
@@ -20,7 +25,7 @@ internal sealed class IdleTicks(ActorHost context, Replica node, PendingRequests
 
     public TimeSpan Period { get; } = node.Options.Election.Heartbeat / ClockActor.TicksPerHeartbeat;
 
-    /// <summary>Returns how many ticks can be left out without missing a deadline, or exceeding the longest gap.</summary>
+    /// <summary>Returns how many ticks can be skipped without missing the deadline or exceeding <paramref name="maxGap"/>.</summary>
     public static int CountBefore(TimeSpan untilDeadline, TimeSpan period, TimeSpan maxGap) =>
         (int)Math.Max(0, Math.Min(untilDeadline.Ticks / period.Ticks, (maxGap.Ticks / period.Ticks) - 1));
 

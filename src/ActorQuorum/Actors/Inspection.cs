@@ -6,8 +6,9 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <summary>
-/// Collects debug information. The object is passed from actor to actor: each adds its own state, and the last one reports the
-/// result. This needs no shared state and costs nothing until an inspection is requested.
+/// Builds a node's <see cref="DebugReport"/>. This object is sent as a message to the <see cref="NodeActor"/>, the
+/// <see cref="ElectionActor"/> and the <see cref="StorageActor"/> in that order. Each adds its own state, and the last one passes the
+/// report to the callback, so no state is shared between actors.
 /// </summary>
 internal sealed class Inspection(ActorHost context, Replica node, Action<DebugReport> answer)
 {

@@ -4,8 +4,9 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <summary>
-/// The base class of a node's actors. An actor works in turns: it handles the waiting messages, up to a limit, and then carries out their
-/// effects together. For example, one turn writes one batch to the disk. An exception stops the whole node.
+/// The base class of a node's actors, which process their mailboxes in batches called <i>turns</i>. In a turn, the actor handles the queued
+/// messages up to a limit, and then performs their combined side effects in <see cref="EndTurn"/>, such as one disk write for all of them
+/// (group commit). An exception stops the whole node.
 /// </summary>
 internal abstract class TurnActor : ActorBase
 {
@@ -23,15 +24,15 @@ internal abstract class TurnActor : ActorBase
 
     protected abstract void Handle(object message);
 
-    /// <summary>Carries out the effects of this turn's messages.</summary>
+    /// <summary>Performs the side effects of the messages that were handled in this turn.</summary>
     protected virtual void EndTurn()
     {
     }
 
-    /// <summary>Returns the size of a batch, or one for any other message.</summary>
+    /// <summary>Returns the number of items in a message that carries several, and 1 for any other message.</summary>
     protected virtual int CountItems(object message) => 1;
 
-    /// <summary>Counts an item of a batch like a message. Returns false if the turn is full.</summary>
+    /// <summary>Counts one item of a multi-item message toward the turn's limit. Returns false if the limit is reached.</summary>
     protected bool TryExtendTurn()
     {
         if (_remainingInTurn == 1) return false;

@@ -7,10 +7,10 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <summary>
-/// The snapshot files, and the thread that works on them. Jobs run one after another, apart from the log's flushes. Their continuations
-/// run in the UpkeepActor.
+/// The job queue through which the <see cref="UpkeepActor"/> does its blocking file I/O. Jobs run one at a time on a dedicated thread,
+/// separate from the write-ahead log's thread, and their continuations run in the actor. The class also holds the node's snapshot files.
 /// </summary>
-/// <param name="context">The node's actors.</param>
+/// <param name="context">The environment of the node's actors.</param>
 /// <param name="node">The node.</param>
 /// <param name="isNewestNeeded">Whether a transfer or an export is waiting for the newest snapshot.</param>
 internal sealed class UpkeepDisk(ActorHost context, Replica node, Func<bool> isNewestNeeded)
@@ -28,7 +28,10 @@ internal sealed class UpkeepDisk(ActorHost context, Replica node, Func<bool> isN
     /// <summary>A node without a disk creates each snapshot on demand, in memory.</summary>
     public SnapshotFiles Snapshots { get; } = node.Snapshots ?? new(new MemoryFiles(), "snapshots", node.Storage.ClusterId);
 
-    /// <summary>Writes, then flushes, then calls <paramref name="then"/> in the actor.</summary>
+    /// <summary>
+    /// Queues a job that runs <paramref name="write"/> and <paramref name="flush"/> on the disk thread, and afterwards
+    /// <paramref name="then"/> in the actor.
+    /// </summary>
     public void Run(Action write, Action flush, Action then)
     {
         _waiting.Enqueue((write, flush, then));
@@ -45,7 +48,9 @@ internal sealed class UpkeepDisk(ActorHost context, Replica node, Func<bool> isN
         StartNext();
     }
 
-    /// <summary>Runs in a job. Whether this many bytes can be written without using the space that is reserved for the log.</summary>
+    /// <summary>
+    /// Returns whether this many bytes can be written without using the space reserved for the log. Call it only inside a job.
+    /// </summary>
     public bool HasRoom(long bytes) => LeavesFree(bytes, node.Options.Log.ReserveBytes);
 
     public bool LeavesFree(long bytes, long reserveBytes) => Snapshots.Files.GetFreeBytes(Snapshots.Directory) - bytes >= reserveBytes;

@@ -4,7 +4,8 @@ using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.DependencyInjection;
 
-// Programs that were compiled against an earlier release look for these types in this assembly.
+// Type forwarders for public types that have moved to other assemblies. Applications compiled against an earlier release still look for
+// them in this assembly.
 #pragma warning disable RS0016 // Their members are listed in ActorQuorum.Abstractions and ActorQuorum.Hosting.
 [assembly: TypeForwardedTo(typeof(Bytes))]
 [assembly: TypeForwardedTo(typeof(CommandResult))]

@@ -2,7 +2,10 @@ using Current = ActorQuorum.MemberId;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <summary>The id of a member, as a frame transport sees it. It converts to and from <see cref="Current"/>.</summary>
+/// <summary>
+/// The obsolete member ID type, kept for applications that implement a custom frame transport. It converts implicitly to and from its
+/// replacement, <see cref="Current"/>.
+/// </summary>
 /// <remarks>This type is not in ActorQuorum.Core.dll, where it would hide the current type from the Raft code.</remarks>
 [Obsolete("Use ActorQuorum.MemberId.", DiagnosticId = Obsoletion.Id)]
 public readonly record struct MemberId(ulong Value) : IComparable<MemberId>

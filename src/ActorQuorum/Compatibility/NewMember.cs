@@ -1,6 +1,8 @@
 namespace ActorQuorum;
 
-/// <summary>The former name of <see cref="MemberContact"/> in changes of the members.</summary>
+/// <summary>
+/// The obsolete type that described a member to add to a cluster. It is kept for compatibility; use <see cref="MemberContact"/> instead.
+/// </summary>
 [Obsolete("Use MemberContact.", DiagnosticId = Obsoletion.Id)]
 public sealed record NewMember(string Name, string PeerAddress, string ClientAddress = "")
     : MemberContact(Name, PeerAddress, ClientAddress);

@@ -1,8 +1,8 @@
 namespace ActorQuorum.Storage;
 
-// The node's internal exceptions derive from these types, so that programs can still catch them.
+// Obsolete public exception types. The node's internal exceptions derive from them, so that existing applications can still catch them.
 
-/// <summary>Thrown when the log is damaged.</summary>
+/// <summary>Thrown when the write-ahead log or another file of the data directory is corrupt.</summary>
 [Obsolete("Catch IOException.", DiagnosticId = Obsoletion.Id)]
 public abstract class StorageDamagedException : IOException
 {
@@ -16,7 +16,7 @@ public abstract class StorageDamagedException : IOException
     public long Offset { get; private protected init; }
 }
 
-/// <summary>Thrown when a snapshot is damaged.</summary>
+/// <summary>Thrown when a snapshot is corrupt.</summary>
 [Obsolete("Catch IOException.", DiagnosticId = Obsoletion.Id)]
 public abstract class SnapshotDamagedException : IOException
 {
@@ -54,7 +54,7 @@ public abstract class NewerFormatException : IOException
     }
 }
 
-/// <summary>Thrown when a file cannot grow.</summary>
+/// <summary>Thrown when a file cannot grow because the disk is full.</summary>
 [Obsolete("Catch IOException.", DiagnosticId = Obsoletion.Id)]
 public abstract class DiskFullException : IOException
 {

@@ -2,7 +2,10 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Configuration;
 
-/// <summary>The settings of <c>NodeSystem.conf</c>, which a file's <c>akka { }</c> section overrides.</summary>
+/// <summary>
+/// The default Akka.NET settings of a node's actor system, from the embedded <c>NodeSystem.conf</c>. The user's <c>akka { }</c> section
+/// overrides them.
+/// </summary>
 internal static class AkkaDefaults
 {
     private const string Resource = "NodeSystem.conf";

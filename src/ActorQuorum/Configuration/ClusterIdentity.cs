@@ -4,13 +4,18 @@ using System.Text;
 
 namespace ActorQuorum.Configuration;
 
-/// <summary>The ids of a cluster and its founding members. They are hashes of the names, so every node computes the same ids.</summary>
+/// <summary>
+/// The IDs of a cluster, of this node and of the initial members, which a node determines at startup. For a new cluster they are hashes of
+/// the configured names, so that all initial members compute the same IDs without communicating.
+/// </summary>
 internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOnlyList<MemberInfo> Members)
 {
-    /// <summary>Whether the node joins an existing cluster instead of founding one. If so, it learns the members from the log.</summary>
+    /// <summary>
+    /// Whether the node joins an existing cluster instead of bootstrapping one. If so, it learns the membership from the log.
+    /// </summary>
     public bool IsJoining { get; init; }
 
-    /// <summary>Computes the identity from <paramref name="options"/>. The ids do not depend on addresses, which can change.</summary>
+    /// <summary>Computes the identity from <paramref name="options"/>. The IDs do not depend on addresses, which can change.</summary>
     public static ClusterIdentity Create(NodeOptions options)
     {
         if ((options.Join ?? options.KeptIdentity) is { } join) return Create(options, join);
@@ -28,7 +33,7 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
     }
 
     /// <summary>
-    /// Derives a member's id from its name. etcd clients add members without a name, in which case the peer address is used.
+    /// Derives a member's ID from its name. etcd clients add members without a name, in which case the peer address is used.
     /// </summary>
     public static MemberId ComputeMemberId(string clusterName, string name, string peer) =>
         new(name.Length > 0 ? Hash([clusterName, "member", name]) : Hash([clusterName, "peer", peer]));

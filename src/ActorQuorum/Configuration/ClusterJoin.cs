@@ -3,8 +3,8 @@ using ActorQuorum.Platform;
 namespace ActorQuorum.Configuration;
 
 /// <summary>The information that a node needs to join an existing cluster to which it has already been added.</summary>
-/// <param name="ClusterId">The cluster's id.</param>
-/// <param name="Self">The id of this node in the cluster.</param>
+/// <param name="ClusterId">The cluster's ID.</param>
+/// <param name="Self">The ID of this node in the cluster.</param>
 /// <param name="Members">All members, including this node.</param>
 public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<MemberInfo> Members)
 {
@@ -21,7 +21,10 @@ public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<M
     public static ClusterJoin Find(NodeOptions options, ulong clusterId, IReadOnlyList<MemberInfo> members) =>
         Find(options, clusterId, members, "");
 
-    /// <summary>An error's advice ends with <paramref name="commandOptions"/>, so that the command reaches the same cluster.</summary>
+    /// <summary>
+    /// Finds the joining node. The <c>aq</c> commands that errors suggest end with <paramref name="commandOptions"/>, so that they reach
+    /// the same cluster.
+    /// </summary>
     internal static ClusterJoin Find(NodeOptions options, ulong clusterId, IReadOnlyList<MemberInfo> members, string commandOptions)
     {
         ArgumentNullException.ThrowIfNull(options);

@@ -13,6 +13,6 @@ public sealed record CompactionOptions
     /// </summary>
     public int? MaxRevisions { get; init; }
 
-    /// <summary>How long the journals keep their history.</summary>
+    /// <summary>How long superseded versions of the Akka.Persistence journals' keys are kept before they are compacted.</summary>
     internal TimeSpan JournalAge { get; init; } = TimeSpan.FromSeconds(10);
 }

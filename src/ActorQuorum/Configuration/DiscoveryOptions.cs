@@ -1,6 +1,9 @@
 namespace ActorQuorum.Configuration;
 
-/// <summary>The addresses of a node in a constant election, and how the nodes find each other (<c>discovery</c>).</summary>
+/// <summary>
+/// Settings for how nodes find each other by UDP broadcast (<c>discovery</c>). They apply only to the broadcast election
+/// (<see cref="ElectionProtocol.Constant"/>), which has no configured member list.
+/// </summary>
 public sealed partial record DiscoveryOptions
 {
     /// <summary>The host:port to listen on for other nodes. 0.0.0.0 means all addresses (<c>discovery.listen</c>).</summary>

@@ -31,6 +31,8 @@ public sealed record ElectionOptions
             : throw new ArgumentOutOfRangeException(nameof(value), value, $"Election.Priority must be from 0 to {Candidacy.MaxPriority}.");
     }
 
-    /// <summary>The settings of the constant election (<c>election.constant</c>).</summary>
+    /// <summary>
+    /// The settings of the broadcast election (<c>election.constant</c>), used only with <see cref="ElectionProtocol.Constant"/>.
+    /// </summary>
     public VotingElectionOptions Constant { get; init; } = new();
 }

@@ -6,6 +6,8 @@ public enum ElectionProtocol
     /// <summary>Raft, with known members and a replicated log.</summary>
     Raft,
 
-    /// <summary>The constant election. Members find each other and agree only on a master.</summary>
+    /// <summary>
+    /// The broadcast election: nodes discover each other by UDP broadcast, and agree only on a master, without a log or a store.
+    /// </summary>
     Constant,
 }

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Configuration;
 
-/// <summary>Resource limits. A request that exceeds a limit is rejected with an error.</summary>
+/// <summary>The resource limits of a node (<c>limits</c>). A request that exceeds a limit is rejected with an error.</summary>
 public sealed record LimitOptions
 {
     /// <summary>The maximum size of a command (<c>limits.request-size</c>). The default, 1.5 MiB, matches etcd's.</summary>
@@ -44,18 +44,23 @@ public sealed record LimitOptions
     /// <summary>The maximum number of messages from other members that wait for an actor (<c>limits.peer-queue</c>).</summary>
     public int PeerQueue { get; init; } = 4096;
 
-    /// <summary>How long an idle write session is kept. Only the simulator shortens it.</summary>
+    /// <summary>How long the state that deduplicates an idle client's retries is kept. Only the simulator shortens it.</summary>
     internal TimeSpan WriteSessionTime { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>How long an idempotency key is kept. Only the simulator shortens it.</summary>
     internal TimeSpan IdempotencyKeyTime { get; init; } = TimeSpan.FromHours(1);
 
-    /// <summary>With this many leases, a round for each regular renewal would keep the members busy. The simulator lowers it.</summary>
+    /// <summary>
+    /// From this many leases on, the leader confirms routine keep-alives with its next regular heartbeat, because an extra heartbeat for
+    /// each would keep the members busy. The simulator lowers it.
+    /// </summary>
     internal int ManyLeases { get; init; } = 1000;
 
-    /// <summary>Beyond this, the cost of a round is small beside that of its commands. The simulator lowers it.</summary>
+    /// <summary>The number of commands at which a group commit batch is sent without waiting for more. The simulator lowers it.</summary>
     internal int RoundCommands { get; init; } = 1024;
 
-    /// <summary>A limit for the puts of a batch, below that of the format. Only the simulator sets one.</summary>
+    /// <summary>
+    /// The maximum number of puts that are combined into one command, if lower than the format's limit. Only the simulator sets it.
+    /// </summary>
     internal int BatchPuts { get; init; } = int.MaxValue;
 }

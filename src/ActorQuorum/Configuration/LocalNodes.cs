@@ -2,7 +2,10 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Configuration;
 
-/// <summary>The settings of nodes that form a cluster within this process.</summary>
+/// <summary>
+/// Creates the settings for a cluster whose nodes all run in this process and communicate through an in-memory transport.
+/// <see cref="NodeOptions.Local"/> uses it for development and tests.
+/// </summary>
 internal static class LocalNodes
 {
     private const string InMemory = "ActorQuorum.Remoting.InMemoryTransport, ActorQuorum";

@@ -40,7 +40,9 @@ internal sealed record CategoryLevels
     public LogLevel? Http { get; init; } = LogLevel.Warning;
 }
 
-/// <summary>The settings for logging (<c>logging</c>).</summary>
+/// <summary>
+/// The logging settings of the <c>aq</c> command (<c>logging</c>). An application that embeds a node passes its own logger factory instead.
+/// </summary>
 internal sealed record LoggingOptions
 {
     public LogLevel Level { get; init; } = LogLevel.Information;
@@ -53,6 +55,7 @@ internal sealed record LoggingOptions
     public LogFileOptions? File { get; init; }
 }
 
+/// <summary>The settings of a rotating log file (<c>logging.file</c>).</summary>
 internal sealed record LogFileOptions
 {
     /// <summary>The path, relative to the current directory (<c>logging.file.path</c>).</summary>

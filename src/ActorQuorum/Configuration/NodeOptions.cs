@@ -3,7 +3,10 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Configuration;
 
-/// <summary>All settings of one node. <c>reference.conf</c> explains each default.</summary>
+/// <summary>
+/// All settings of one node. Create them in code, or load them with <see cref="NodeOptionsReader"/>. Each property names its configuration
+/// key, and <c>reference.conf</c> explains the defaults.
+/// </summary>
 public sealed record NodeOptions
 {
     /// <summary>The name of this node, one of the members (<c>node.name</c>).</summary>
@@ -18,11 +21,11 @@ public sealed record NodeOptions
     /// <summary>The cluster's name (<c>cluster.id</c>).</summary>
     public required string ClusterName { get; init; }
 
-    /// <summary>The founding members (<c>cluster.members</c>), sorted by name.</summary>
+    /// <summary>The initial members, which bootstrap the cluster (<c>cluster.members</c>), sorted by name.</summary>
     public required IReadOnlyList<MemberContact> Members { get; init; }
 
     /// <summary>
-    /// The cluster to join, or null for a founding member. A node that has already joined does not need this setting, because its data
+    /// The cluster to join, or null for an initial member. A node that has already joined does not need this setting, because its data
     /// directory records the cluster.
     /// </summary>
     public ClusterJoin? Join { get; init; }
@@ -54,13 +57,13 @@ public sealed record NodeOptions
     /// <summary>The election settings (<c>election</c>).</summary>
     public ElectionOptions Election { get; init; } = new();
 
-    /// <summary>How the nodes of a constant election find each other (<c>discovery</c>).</summary>
+    /// <summary>How the nodes of a broadcast election find each other (<c>discovery</c>).</summary>
     public DiscoveryOptions Discovery { get; init; } = new();
 
     /// <summary>Memory limits, message limits and timeouts (<c>limits</c>).</summary>
     public LimitOptions Limits { get; init; } = new();
 
-    /// <summary>The write-ahead log (<c>storage</c>).</summary>
+    /// <summary>The write-ahead log and the store's quotas and caches (<c>storage</c>).</summary>
     public StorageOptions Log { get; init; } = new();
 
     /// <summary>Snapshots (<c>snapshot</c>).</summary>
@@ -89,13 +92,13 @@ public sealed record NodeOptions
     /// <summary>Scripts that run when the node's role changes (<c>roles</c>).</summary>
     public RoleOptions Roles { get; init; } = new();
 
-    /// <summary>Logging for the <c>aq</c> command (<c>logging</c>). Other programs pass their own logger factory.</summary>
+    /// <summary>Logging for the <c>aq</c> command (<c>logging</c>). Other applications pass their own logger factory.</summary>
     internal LoggingOptions Logging { get; init; } = new();
 
     /// <summary>Whether the node stores its client address in the log, because the other members' settings may lack it.</summary>
     internal bool ReportsClientAddress { get; init; }
 
-    /// <summary>The ids from the data directory, if they replace those that a founder computes from its settings.</summary>
+    /// <summary>The IDs from the data directory, if they override those that an initial member would compute from its settings.</summary>
     internal ClusterJoin? KeptIdentity { get; init; }
 
     /// <summary>Problems in the configuration that the node logs when it starts.</summary>

@@ -20,18 +20,22 @@ public sealed record ServerOptions
     public IReadOnlyList<string> AllowedHosts { get; init; } = [];
 
     /// <summary>
-    /// A separate host:port for administrative calls and metrics (<c>server.admin-address</c>). If it is set, the client address
-    /// refuses those calls. If it is null, the client address serves them.
+    /// A separate host:port for administrative calls and metrics (<c>server.admin-address</c>). If it is set, the client address rejects
+    /// those calls. If it is null, the client address serves them.
     /// </summary>
     public string? AdminAddress { get; init; }
 
-    /// <summary>Whether other machines may administer a cluster without users (<c>server.remote-administration</c>).</summary>
+    /// <summary>
+    /// Whether other machines may make administrative calls while the cluster has no users (<c>server.remote-administration</c>).
+    /// </summary>
     public bool AllowsRemoteAdministration { get; init; }
 
-    /// <summary>The most comparisons, or operations in a branch, of a client's transaction (<c>server.max-txn-ops</c>).</summary>
+    /// <summary>
+    /// The maximum number of comparisons, and of operations per branch, in a client's transaction (<c>server.max-txn-ops</c>).
+    /// </summary>
     public int MaxTxnOperations { get; init; } = 128;
 
-    /// <summary>How often an idle watch gets a progress notification, if it has asked (<c>server.progress-interval</c>).</summary>
+    /// <summary>How often an idle watch gets a progress notification, if it has requested them (<c>server.progress-interval</c>).</summary>
     public TimeSpan ProgressInterval { get; init; } = TimeSpan.FromMinutes(10);
 
     /// <summary>How long a login token lasts without use (<c>server.token-idle-time</c>).</summary>
@@ -40,10 +44,12 @@ public sealed record ServerOptions
     /// <summary>How long a login token lasts even in use, or null for no limit (<c>server.token-max-age</c>).</summary>
     public TimeSpan? TokenMaxAge { get; init; }
 
-    /// <summary>A request that takes this long is logged. Null for never (<c>server.slow-request-time</c>).</summary>
+    /// <summary>Requests that take at least this long are logged. Null turns this off (<c>server.slow-request-time</c>).</summary>
     public TimeSpan? SlowRequestTime { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A request is logged if it or its answer has this size. Null for never (<c>server.large-request-size</c>).</summary>
+    /// <summary>
+    /// Requests are logged if they or their responses reach this size. Null turns this off (<c>server.large-request-size</c>).
+    /// </summary>
     public long? LargeRequestBytes { get; init; } = 16 << 20;
 
     /// <summary>TLS for the client and admin addresses, or null for plaintext connections (<c>server.tls</c>).</summary>

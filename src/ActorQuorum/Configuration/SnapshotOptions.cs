@@ -32,7 +32,9 @@ public sealed record SnapshotOptions
     /// <summary>The number of snapshot bytes in one message (<c>snapshot.chunk-size</c>).</summary>
     public int ChunkSizeBytes { get; init; } = 64 << 10;
 
-    /// <summary>Lets a test keep changes to the users only in the log, as a crash right after them does.</summary>
+    /// <summary>
+    /// For tests: takes no snapshot after changes to users, so that they stay only in the log, as after a crash right after them.
+    /// </summary>
     internal bool IgnoresUsers { get; init; }
 
     /// <summary>

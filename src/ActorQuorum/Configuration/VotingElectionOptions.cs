@@ -1,6 +1,6 @@
 namespace ActorQuorum.Configuration;
 
-/// <summary>How the nodes of a constant election choose their master.</summary>
+/// <summary>How the nodes of a broadcast election choose their master.</summary>
 public enum VotingMetric
 {
     /// <summary>The node that started first is preferred, so the master rarely changes.</summary>
@@ -10,7 +10,7 @@ public enum VotingMetric
     Port,
 }
 
-/// <summary>The action that a node in a constant election takes when it cannot reach a majority.</summary>
+/// <summary>The action that a node in a broadcast election takes when it cannot reach a majority.</summary>
 public enum OnMinority
 {
     /// <summary>The node logs the reason and exits.</summary>
@@ -20,7 +20,10 @@ public enum OnMinority
     Wait,
 }
 
-/// <summary>The settings of the constant election (<c>election.constant</c>).</summary>
+/// <summary>
+/// The settings of the broadcast election (<c>election.constant</c>), an alternative to Raft in which nodes discover each other and vote
+/// continuously for a master, without a replicated log.
+/// </summary>
 public sealed record VotingElectionOptions
 {
     /// <summary>How the nodes choose their master (<c>election.constant.metric</c>).</summary>

@@ -3,7 +3,15 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
 
-/// <summary>A node's data directory, locked by this process.</summary>
+/// <summary>
+/// An open data directory, exclusively locked by this process. Opening it checks that the directory belongs to the configured node and is
+/// complete, so that a node never starts with another node's data or silently loses its own.
+/// </summary>
+/// <remarks>
+/// The directory holds an <see cref="IdentityFile"/>, and subdirectories for the log, the snapshots and the values. Commands that replace
+/// the data, such as <c>aq reset</c>, write a new generation of these subdirectories, called an <i>era</i> (see
+/// <see cref="EraDirectories"/>).
+/// </remarks>
 internal sealed class DataDirectory : IDisposable
 {
     internal const string LogName = "log";
@@ -41,7 +49,7 @@ internal sealed class DataDirectory : IDisposable
 
     /// <summary>Opens the data directory at <paramref name="path"/>, or creates it.</summary>
     /// <exception cref="DataDirectoryException">The directory is locked, is incomplete, or belongs to another node.</exception>
-    /// <exception cref="StorageDamagedException">The identity file is damaged.</exception>
+    /// <exception cref="StorageDamagedException">The identity file is corrupt.</exception>
     /// <exception cref="NewerFormatException">A newer version wrote to the directory.</exception>
     public static DataDirectory Open(
         IFileSystem files, string path, ulong clusterId, MemberId member, string memberName, Func<ulong> newIncarnation)
@@ -67,7 +75,7 @@ internal sealed class DataDirectory : IDisposable
 
     /// <summary>Opens the existing data directory of a stopped node.</summary>
     /// <exception cref="DataDirectoryException">There is no data directory at this path, or another process has locked it.</exception>
-    /// <exception cref="StorageDamagedException">The identity file is damaged.</exception>
+    /// <exception cref="StorageDamagedException">The identity file is corrupt.</exception>
     /// <exception cref="NewerFormatException">A newer version wrote to the directory.</exception>
     public static DataDirectory OpenStopped(IFileSystem files, string path)
     {
@@ -110,9 +118,7 @@ internal sealed class DataDirectory : IDisposable
         EraDirectories.DeleteOthers(files, path, identity.Era);
     }
 
-    /// <summary>
-    /// Locks a directory for a restore, and creates it if necessary. Like a starting node, it ignores files that are not a node's.
-    /// </summary>
+    /// <summary>Locks a directory for a restore, and creates it if necessary. Like a starting node, it ignores unrelated files.</summary>
     /// <exception cref="DataDirectoryException">The directory is locked, or has the data of a node or of etcd.</exception>
     public static IDisposable LockUnused(IFileSystem files, string path, string memberName)
     {
@@ -127,7 +133,7 @@ internal sealed class DataDirectory : IDisposable
 
             if (RestoreMark.Exists(files, path)) EraDirectories.Delete(files, path, RestoreMark.Era);
 
-            // Even without an identity file, a log may still be needed.
+            // Reject existing data even without an identity file, because it may still be needed.
             string[] found = [.. EraDirectories.FindData(files, path), .. files.List(path).Where(name => name == JoinFile.Name)];
             return found.Length == 0
                 ? directoryLock
@@ -140,14 +146,18 @@ internal sealed class DataDirectory : IDisposable
         }
     }
 
-    /// <summary>Returns what to do if the configuration does not match a directory. A member's id does not depend on the others.</summary>
+    /// <summary>
+    /// Returns advice for a configuration that does not match the directory. If the member ID matches, only the other members' names can
+    /// differ.
+    /// </summary>
     public static string GetMismatchAdvice(IdentityFile identity, MemberId configured) => identity.Member == configured
         ? "The names in cluster.members differ from the names at the first start or the restore. Change them back, "
             + "because they determine the cluster ID. To change the membership, use `aq member add` and `aq member remove`."
         : "Set the correct node.data-dir, or change the cluster ID and the members back to their values at the first start. "
             + "After `aq snapshot restore`, use the same names as for that command.";
 
-    /// <exception cref="FileLostException">Another process could lock the directory.</exception>
+    /// <summary>Checks that the lock file has not been deleted or replaced.</summary>
+    /// <exception cref="FileLostException">It has been, so another process could lock the directory.</exception>
     public void ThrowIfUnlocked()
     {
         if ((_lock as INamedFile)?.FindChange() is { } change)

@@ -6,7 +6,10 @@ using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.DataDirectories;
 
-/// <summary>Keeps two processes from using the same data directory.</summary>
+/// <summary>
+/// Takes an exclusive file lock that prevents two processes from using the same data directory. A second file records the holder's process
+/// ID for the error message.
+/// </summary>
 internal static class DirectoryLock
 {
     public const string LockName = "lock";
@@ -30,7 +33,10 @@ internal static class DirectoryLock
         }
     }
 
-    /// <summary>On Windows, any program that has the file open prevents the lock. So this waits, unless the last holder runs.</summary>
+    /// <summary>
+    /// Returns null if the lock is taken. On Windows, any process that has the file open blocks the lock, so this method waits unless the
+    /// recorded holder is still running.
+    /// </summary>
     private static IDisposable? TryLock(IFileSystem files, string path)
     {
         string lockPath = Path.Combine(path, LockName);

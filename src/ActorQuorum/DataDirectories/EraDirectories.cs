@@ -6,7 +6,12 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
 
-/// <summary>The directories for the log, the snapshots and the values. Each era has its own (docs/internals/storage.md, "Eras").</summary>
+/// <summary>Names, finds and deletes the subdirectories of a data directory that hold the log, the snapshots and the values.</summary>
+/// <remarks>
+/// Each <i>era</i> (generation of the data) has its own set: <c>log</c>, <c>snapshots</c> and <c>values</c> in era 0, <c>log-1</c> and so
+/// on in era 1. A command such as <c>aq reset</c> writes a new era next to the current one, and then switches atomically by replacing the
+/// <see cref="IdentityFile"/> (docs/internals/storage.md, "Eras").
+/// </remarks>
 internal static class EraDirectories
 {
     private const string LogName = "log";
@@ -77,14 +82,14 @@ internal static class EraDirectories
 
     /// <summary>
     /// Deletes the earlier eras' files, and any files of the next era left by an interrupted switch. The directories are not removed.
-    /// Returns the earlier eras' files that another program holds.
+    /// Returns the earlier eras' files that could not be deleted because another process has them open.
     /// </summary>
     public static Leftovers DeleteOthers(IFileSystem files, string root, int era)
     {
         var leftovers = new Leftovers(files);
         foreach (var path in Enumerable.Range(0, era).SelectMany(earlier => ListFiles(files, root, earlier))) leftovers.Delete(path);
 
-        // The next switch uses these names, so it deletes what stays.
+        // Failures can be ignored here, because the next switch of eras deletes any remaining files before it reuses their names.
         foreach (var path in ListFiles(files, root, era + 1)) files.TryDelete(path);
         return leftovers;
     }
@@ -102,7 +107,9 @@ internal static class EraDirectories
     private static IEnumerable<string> ListFiles(IFileSystem files, string root, int era) =>
         new[] { GetLogPath(root, era), GetSnapshotPath(root, era), GetValuePath(root, era) }.SelectMany(path => ListFiles(files, path));
 
-    /// <summary>Lists a node's files in a directory. An operator may keep others there, such as a backup in <c>snapshots</c>.</summary>
+    /// <summary>
+    /// Lists only the node's own files in a directory, because an operator may keep others there, such as a backup in <c>snapshots</c>.
+    /// </summary>
     private static IEnumerable<string> ListFiles(IFileSystem files, string directory) =>
         files.ListIfExists(directory).Where(IsOwn).Select(name => Path.Combine(directory, name));
 

@@ -2,10 +2,13 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
 
-/// <summary>Recognizes a data directory of etcd. A node that started empty there would look like a loss of all data.</summary>
+/// <summary>
+/// Detects that a configured data directory contains etcd's data, as happens during a migration. A node cannot open that data, and starting
+/// empty would look like a total data loss, so it fails with import instructions instead.
+/// </summary>
 internal static class EtcdDirectory
 {
-    /// <summary>Refuses a directory with etcd's data, unless a node has already started in it.</summary>
+    /// <summary>Rejects a directory with etcd's data, unless a node has already started in it.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="path">The data directory, which may not exist.</param>
     /// <param name="nodeName">The name of the node, if it is known.</param>
@@ -43,7 +46,7 @@ internal static class EtcdDirectory
         }
         catch (Exception e) when (e is DirectoryNotFoundException or UnauthorizedAccessException)
         {
-            // Only etcd's own user can look into its directories.
+            // An unreadable "member" directory counts as etcd's, because only etcd's own user can list its directories.
             return exists ? member : null;
         }
     }

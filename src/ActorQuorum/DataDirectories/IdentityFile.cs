@@ -6,8 +6,13 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// The human-readable file that records which node a data directory belongs to (docs/internals/formats.md, "Identity").
+/// The human-readable, checksummed file <c>identity</c>, which records the cluster and member that a data directory belongs to, and which
+/// generation of its data is current. <see cref="DataDirectory"/> checks it at each start.
 /// </summary>
+/// <remarks>
+/// The incarnation distinguishes this directory from earlier ones of the same member (see <see cref="Incarnations"/>).
+/// docs/internals/formats.md, "Identity", describes the format.
+/// </remarks>
 internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string MemberName, ulong Incarnation)
 {
     public const string Name = "identity";
@@ -21,8 +26,8 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     public int Era { get; init; }
 
     /// <summary>
-    /// The cluster id derived from the configuration. It differs from <see cref="ClusterId"/> once <c>aq solo</c> has turned the node
-    /// into a new single-node cluster.
+    /// The cluster ID derived from the configuration. It differs from <see cref="ClusterId"/> once a restore, <c>aq recover</c> or <c>aq
+    /// solo</c> has created a new cluster from this node.
     /// </summary>
     public ulong ConfiguredClusterId { get; init; } = ClusterId;
 

@@ -3,9 +3,13 @@ using System.Security.Cryptography;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// Creates incarnations: ids that distinguish a member's new data directory from a lost one. Each must be higher than the member's
-/// earlier ids. The clock usually ensures that. If it does not, the leader reports the id to exceed.
+/// Generates incarnations: IDs that distinguish a member's new data directory from one that it has lost, so that the cluster does not count
+/// on votes and entries that the member has forgotten.
 /// </summary>
+/// <remarks>
+/// An incarnation is the Unix time in milliseconds, followed by 22 random bits. It must be higher than the member's earlier ones. The clock
+/// usually ensures that, and otherwise the leader reports the value to <see cref="Exceed"/>.
+/// </remarks>
 /// <param name="time">The wall clock.</param>
 /// <param name="randomBelow">Returns a random number below its argument. Only the simulator replaces it.</param>
 internal sealed class Incarnations(TimeProvider time, Func<int, int>? randomBelow = null)

@@ -20,7 +20,7 @@ internal static class JoinFile
     private const string Placeholder = "-";
 
     /// <summary>Reads the file. Returns null if the node did not join a cluster.</summary>
-    /// <exception cref="StorageDamagedException">The file is damaged.</exception>
+    /// <exception cref="StorageDamagedException">The file is corrupt.</exception>
     /// <exception cref="NewerFormatException">A newer version wrote the file.</exception>
     public static ClusterJoin? Read(IFileSystem files, string directory)
     {

@@ -6,8 +6,9 @@ using ActorQuorum.StateMachine.Captures;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// Searches the log and the snapshots for formats of a newer release (docs/internals/formats.md, "Format versions"). It only reads, and
-/// runs before recovery or a reset can change a file. Damage is ignored, because recovery reports it and a reset must still be possible.
+/// Guards against a downgrade: when a <see cref="DataDirectory"/> is opened, scans its log and snapshots for formats that only a newer
+/// release can read, before recovery or a reset can change any file. Corruption is ignored here, because recovery reports it and a reset
+/// must remain possible (docs/internals/formats.md, "Format versions").
 /// </summary>
 internal static class NewerFormatCheck
 {

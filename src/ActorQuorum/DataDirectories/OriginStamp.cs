@@ -6,13 +6,18 @@ using ActorQuorum.Platform.LocalFiles;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// Tells a data directory from a copy of its files. The file holds its own time of creation, which a copy does not get. The node
-/// creates it again from time to time, so that older files which are copied over the directory do not match either.
-/// A copy of a whole disk matches.
+/// Detects that a data directory is a file-level copy, such as one restored by a backup tool. A copy may lack votes and entries that the
+/// member has acknowledged, so the member cannot be trusted until it has caught up.
 /// </summary>
 /// <remarks>
-/// An operator confirms a copy by deleting the file. A detected copy therefore gets a second file, <c>copied</c>, until it has caught up,
-/// which tells a confirmed copy from a directory that has never had a stamp.
+/// <list type="number">
+/// <item>The stamp file <c>origin</c> contains its own file system creation time, which copying does not preserve. A mismatch reveals a
+/// copy. (A copy of a whole disk is not detected.)</item>
+/// <item>The node recreates the stamp periodically, so that older files copied over the directory do not match either.</item>
+/// <item>A detected copy gets a marker file, <c>copied</c>, until it has caught up.</item>
+/// <item>An operator confirms that a copy is up to date by deleting the stamp. The marker distinguishes that from a directory that never
+/// had a stamp.</item>
+/// </list>
 /// </remarks>
 internal sealed class OriginStamp
 {
@@ -24,7 +29,7 @@ internal sealed class OriginStamp
     private readonly string _markerPath;
     private bool _isClosed;
 
-    /// <summary>Renews the stamp, unless the directory is a copy.</summary>
+    /// <summary>Checks whether the directory is a copy, and renews the stamp if it is not.</summary>
     public OriginStamp(string root, ulong incarnation)
     {
         Path = System.IO.Path.Combine(root, "origin");
@@ -47,21 +52,26 @@ internal sealed class OriginStamp
     /// <summary>Whether an earlier start has detected the copy, and an operator has deleted the stamp since.</summary>
     public bool IsCopyConfirmed { get; }
 
-    /// <summary>The id of the process that closed the directory cleanly before this start, or null.</summary>
+    /// <summary>The ID of the process that closed the directory cleanly before this start, or null.</summary>
     public ulong? ClosedByProcess { get; }
 
-    /// <summary>Renews the stamp of an original for the last time, and records which process has closed it.</summary>
+    /// <summary>
+    /// Renews the stamp for the last time unless the directory is a copy, and records which process has closed the directory.
+    /// </summary>
     public void Close(ulong process)
     {
         lock (_gate)
         {
-            // Without a final line break, earlier releases ignore the file instead of taking the directory for a copy.
+            // Write no final newline, so that earlier releases ignore the file instead of treating the directory as a copy.
             if (!IsCopy) Renew(process.ToString(CultureInfo.InvariantCulture));
             _isClosed = true;
         }
     }
 
-    /// <summary>Marks the directory as the original. That needs no flush, because a missing or partial file means the same.</summary>
+    /// <summary>
+    /// Recreates the stamp, which marks the directory as the original. No flush is needed, because a missing or partial stamp means the
+    /// same.
+    /// </summary>
     public void Renew(string lastLine = "")
     {
         using var held = _gate.EnterScope();

@@ -2,12 +2,15 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
 
-/// <summary>An empty file which shows that the data in a directory without an identity is only a part of a restore.</summary>
+/// <summary>
+/// An empty marker file that exists while a backup is being restored into a data directory. If the restore is interrupted, the marker shows
+/// that the data is incomplete, so that a node does not start with it and the next restore may delete it.
+/// </summary>
 internal static class RestoreMark
 {
     public const string Name = "restoring";
 
-    /// <summary>The era that a restore writes.</summary>
+    /// <summary>The era (generation of the directory's data) that a restore writes.</summary>
     public const int Era = 1;
 
     public static bool Exists(IFileSystem files, string root) => files.ListIfExists(root).Contains(Name);

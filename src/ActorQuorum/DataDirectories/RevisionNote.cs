@@ -6,9 +6,13 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// The revisions that some recent entries have had, so that a replay can be checked (docs/internals/formats.md, "Notes"). A file that is
-/// damaged, or comes from before a reset, a restore or a recovery, counts as empty. One thread at a time may use this class.
+/// A hint file that records which store revision some recent log entries produced, so that a restarted node can verify that replaying its
+/// log gives the same revisions.
 /// </summary>
+/// <remarks>
+/// A file that is corrupt, or that dates from before a reset, restore or recovery, is treated as empty. This class is not thread-safe
+/// (docs/internals/formats.md, "Hint files").
+/// </remarks>
 internal sealed class RevisionNote(IFileSystem files, string root, ulong incarnation)
 {
     public const string FileName = "revisions";

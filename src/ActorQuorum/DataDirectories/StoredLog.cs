@@ -9,7 +9,10 @@ using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.DataDirectories;
 
-/// <summary>Opens the log of a data directory, and reads the commands that recovery has left on the disk.</summary>
+/// <summary>
+/// Helpers that running nodes and offline commands share to open the write-ahead log of a data directory. To save memory, recovery loads
+/// only a limited amount of entry payloads, and <see cref="Load"/> reads the others on demand.
+/// </summary>
 internal static class StoredLog
 {
     private const int Group = 0;
@@ -34,11 +37,14 @@ internal static class StoredLog
         return log;
     }
 
+    /// <summary>
+    /// Returns the index of the last entry that holds a call of a processor (a user's command handler) without its result, or zero.
+    /// </summary>
     public static long FindLastProcessIndex(ILogStore log, IEnumerable<Entry> entries, long lastNotableIndex) =>
         Load(log, entries.TakeWhile(entry => entry.Index <= lastNotableIndex))
             .LastOrDefault(entry => entry.Kind == EntryKind.Command && ProcessFields.Is(entry.Payload.Span))?.Index ?? 0;
 
-    /// <summary>Returns recovered entries with their commands. It reads about a megabyte at a time.</summary>
+    /// <summary>Returns the given recovered entries with their payloads loaded. It reads about a megabyte at a time.</summary>
     public static IEnumerable<Entry> Load(ILogStore log, IEnumerable<Entry> entries)
     {
         ImmutableArray<Entry> read = [];

@@ -10,13 +10,19 @@ namespace ActorQuorum.Duties;
 /// <summary>Asks the StorageActor to report when it has applied each index.</summary>
 internal sealed record AwaitIndexes(ImmutableArray<(long RequestId, long Index)> Waits);
 
-/// <summary>Gives the duties the node's state and time, and sends their commands.</summary>
+/// <summary>
+/// What a node's background tasks (see <see cref="IDuty"/>) work with: the node's published state, the time, and a way to propose log
+/// entries and continue once they are applied. Only the NodeActor calls it, so it needs no locks.
+/// </summary>
 /// <param name="node">The node.</param>
 /// <param name="now">Returns the monotonic time.</param>
 /// <param name="tell">Sends a message to the actor that handles its type.</param>
 internal sealed class DutyContext(Replica node, Func<TimeSpan> now, Action<object> tell)
 {
-    /// <summary>The continuations of commands and waits. Their ids are negative, so that they differ from those of clients.</summary>
+    /// <summary>
+    /// The callbacks of pending proposals and index waits, by request ID. The IDs are negative, so that they cannot collide with those of
+    /// client requests.
+    /// </summary>
     private readonly Dictionary<long, Action<bool>> _continuations = [];
     private long _lastId;
     private bool _isCaughtUp;
@@ -31,8 +37,8 @@ internal sealed class DutyContext(Replica node, Func<TimeSpan> now, Action<objec
     public PublishedState State => node.View.State;
 
     /// <summary>
-    /// The role, term and leader as last reported to the duties. The published status can be ahead. Acting on it would carry a duty's
-    /// timers from an earlier term into the new one.
+    /// The role, term and leader as last reported to the background tasks. Tasks use this instead of the published status, which can be
+    /// ahead and would make them carry timers from an earlier term into the new one.
     /// </summary>
     public CoreStatus Core { get; private set; } = CoreStatus.Initial;
 
@@ -41,7 +47,7 @@ internal sealed class DutyContext(Replica node, Func<TimeSpan> now, Action<objec
     /// <summary>Whether this node leads, and has applied all entries of earlier leaders.</summary>
     public bool IsCaughtUp => IsLeading && _isCaughtUp;
 
-    /// <summary>The latest configuration. Empty until the core has reported one.</summary>
+    /// <summary>The latest cluster configuration. Empty until the Raft core has reported one.</summary>
     public Membership Membership { get; set; } = Membership.Empty;
 
     /// <summary>The members of the latest configuration. Until there is one, they come from the node's settings.</summary>
@@ -49,7 +55,9 @@ internal sealed class DutyContext(Replica node, Func<TimeSpan> now, Action<objec
         ? node.View.FirstMembers.Select(member => member.Id)
         : Membership.Members.Select(member => member.Id);
 
-    /// <summary>Adopts a new status. Returns true if this node has become the leader, which cancels all earlier continuations.</summary>
+    /// <summary>
+    /// Records a new Raft status. Returns true if this node has just become the leader, in which case all pending callbacks are dropped.
+    /// </summary>
     public bool Update(CoreStatus status)
     {
         var isElected = status.Role == Role.Leader && !(IsLeading && Core.Term == status.Term);
@@ -62,11 +70,11 @@ internal sealed class DutyContext(Replica node, Func<TimeSpan> now, Action<objec
     }
 
     /// <summary>
-    /// Proposes an entry for the current term only. If this node loses the leadership and regains it, another leader may have made the
-    /// entry wrong in between.
+    /// Proposes a log entry for the current term only, because an intervening leader could invalidate the entry if this node lost and
+    /// regained the leadership.
     /// </summary>
     /// <param name="payload">The command.</param>
-    /// <param name="ended">Called with true if the core refused the entry, and with false once its index is applied.</param>
+    /// <param name="ended">Called with true if the Raft core rejected the entry, and with false once its index is applied.</param>
     /// <param name="kind">The kind of the entry.</param>
     public void Propose(ReadOnlyMemory<byte> payload, Action<bool> ended, EntryKind kind = EntryKind.Command)
     {
@@ -74,7 +82,9 @@ internal sealed class DutyContext(Replica node, Func<TimeSpan> now, Action<objec
         tell(new Propose(_lastId, payload) { Kind = kind, OnlyInTerm = Core.Term });
     }
 
-    /// <summary>Continues once an index is applied, and the duties have heard of all lease changes up to it.</summary>
+    /// <summary>
+    /// Runs a callback once a log index is applied and the background tasks have been notified of all lease changes up to it.
+    /// </summary>
     public void WhenApplied(long index, Action then)
     {
         _continuations.Add(--_lastId, _ => then());
@@ -83,6 +93,7 @@ internal sealed class DutyContext(Replica node, Func<TimeSpan> now, Action<objec
 
     public void Tell(object message) => tell(message);
 
+    /// <summary>Runs the callback of a proposal or index wait that has completed.</summary>
     public void Continue(long id, bool isRefused)
     {
         if (_continuations.Remove(id, out var continuation)) continuation(isRefused);

@@ -3,8 +3,9 @@ using ActorQuorum.Requests;
 namespace ActorQuorum.Duties;
 
 /// <summary>
-/// Something that a node does unasked, mostly as the leader. A duty is a plain class: it sees the published state and the time in its
-/// <see cref="DutyContext"/>, and asks there for commands to be proposed. The NodeActor makes all calls.
+/// Work that a node does on its own initiative, mostly as the leader, such as expiring leases, compacting history or raising alarms. A
+/// background task is a plain class that the NodeActor calls, one call at a time. It reads the state and the time from its
+/// <see cref="DutyContext"/>, and proposes commands through it.
 /// </summary>
 internal interface IDuty
 {
@@ -13,25 +14,34 @@ internal interface IDuty
     {
     }
 
-    /// <summary>Called with every event, such as <see cref="Elected"/> or a peer's message. A duty ignores those of others.</summary>
+    /// <summary>
+    /// Called with every event, such as <see cref="Elected"/> or a peer's message. A task ignores the events that do not concern it.
+    /// </summary>
     void Handle(object message)
     {
     }
 
-    /// <summary>Called before a request goes to the core or to the leader. Returns null if it may.</summary>
+    /// <summary>
+    /// Admission control: called before a request goes to the Raft core or is forwarded to the leader. Returns null to admit the request,
+    /// or the reason to delay or reject it.
+    /// </summary>
     Hold? Admit(Request request) => null;
 
-    /// <summary>Called on the leader before a client's command goes to the log. Returns it with what only the leader knows.</summary>
+    /// <summary>
+    /// Called on the leader before a client's command is appended to the log. Returns the command with any data added that only the leader
+    /// knows, such as its clock.
+    /// </summary>
     ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command) => command;
 }
 
-/// <summary>An event that another actor sends to the duties.</summary>
+/// <summary>An event that another actor sends to the background tasks.</summary>
 internal abstract record DutyMessage;
 
 /// <summary>This node has become the leader of a new term.</summary>
 internal sealed record Elected;
 
-/// <summary>A follower has answered a heartbeat. Sent only on nodes that have processors.</summary>
+/// <summary>A follower has responded to a heartbeat. Sent only on nodes that have processors (user-defined command handlers).</summary>
 internal sealed record MemberAnswered(MemberId From) : DutyMessage;
 
+/// <summary>The free space level of this node's disk has changed.</summary>
 internal sealed record DiskSpaceChanged : DutyMessage;

@@ -1,9 +1,12 @@
 namespace ActorQuorum.Duties;
 
-/// <summary>Proposes one command at a time. To avoid duplicates, the next one waits until the state shows the effect of the last.</summary>
+/// <summary>
+/// Lets a background task on the leader keep at most one command in flight. The task checks <see cref="IsReady"/> before it proposes, so
+/// that it decides from a state that already includes its previous command and does not propose a duplicate.
+/// </summary>
 internal sealed class LeaderCommand(DutyContext context)
 {
-    /// <summary>The term of the command that is under way, or zero.</summary>
+    /// <summary>The term in which the in-flight command was proposed, or zero if none is in flight.</summary>
     private long _sentInTerm;
 
     public bool IsReady => context.IsCaughtUp && _sentInTerm != context.Core.Term;

@@ -3,7 +3,7 @@ using Akka.Actor;
 
 namespace ActorQuorum;
 
-/// <summary>Connects a program's own actor system with a node in the same process.</summary>
+/// <summary>Connects an application's own actor system with a <see cref="QuorumNode"/> in the same process.</summary>
 public static class QuorumActorSystemExtensions
 {
     /// <summary>Publishes the node's role on the system's event stream, and stops the node before the system terminates.</summary>
@@ -11,7 +11,7 @@ public static class QuorumActorSystemExtensions
     /// A <see cref="RoleChanged"/> is published immediately and on every change. Subscribe before this call to receive the current
     /// role. The node continues to run in its own actor system.
     /// </remarks>
-    /// <param name="system">The program's actor system.</param>
+    /// <param name="system">The application's actor system.</param>
     /// <param name="node">The node.</param>
     /// <returns>The system.</returns>
     public static ActorSystem AttachQuorum(this ActorSystem system, QuorumNode node)

@@ -4,8 +4,9 @@ using Microsoft.Extensions.Hosting;
 namespace ActorQuorum.GenericHost;
 
 /// <summary>
-/// Runs a node in a generic host. The node is already running when this service is created. When the host stops, the node hands over its
-/// leadership, finishes its requests and stops.
+/// The hosted service that ties a <see cref="QuorumNode"/> to the lifetime of a .NET generic host. The node is already running when this
+/// service is created (see <see cref="QuorumStart"/>). When the host stops, the node transfers its leadership, finishes its requests and
+/// stops. If the node fails, the service sets the exit code and, unless configured otherwise, stops the host.
 /// </summary>
 internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, IServiceProvider services)
     : IHostedLifecycleService, INodeService
@@ -20,7 +21,10 @@ internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, ISer
         return Task.CompletedTask;
     }
 
-    /// <summary>The host reports its start after this phase. Its web server is running already, and answers the probes.</summary>
+    /// <summary>
+    /// Delays the host's "started" signal until the node has replayed its log. The web server is already running in this phase, so it can
+    /// respond to health probes.
+    /// </summary>
     public async Task StartedAsync(CancellationToken cancellationToken) =>
         await node.Replayed.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
@@ -44,7 +48,7 @@ internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, ISer
         if (node.Completion.IsFaulted && builder.StopsHostOnFailure) services.GetService<IHostApplicationLifetime>()?.StopApplication();
     }
 
-    /// <summary>Supervisors restart a program only if its exit code reports a failure.</summary>
+    /// <summary>Supervisors restart a process only if its exit code reports a failure.</summary>
     private void SetExitCode()
     {
         if (node.Completion.IsFaulted && Environment.ExitCode == 0) Environment.ExitCode = FailureExitCode;

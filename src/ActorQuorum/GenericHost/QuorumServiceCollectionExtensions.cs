@@ -8,7 +8,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds a node to a program that uses the .NET generic host.</summary>
+/// <summary>Adds an embedded node to an application that uses the .NET generic host.</summary>
 public static class QuorumServiceCollectionExtensions
 {
     /// <summary>Adds a node configured by the <c>actorquorum</c> configuration section (docs/dotnet/embed.md).</summary>

@@ -7,8 +7,9 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.GenericHost;
 
 /// <summary>
-/// Starts the node when it is first resolved. Starting it from a hosted service would be too late, because the host constructs all
-/// services before it starts any of them. Resolving the node blocks until the log has been read.
+/// Starts the host's <see cref="QuorumNode"/> lazily, when dependency injection first resolves it. Starting it from a hosted service would
+/// be too late, because the host constructs all services before it starts any of them. Resolving the node blocks until the log has been
+/// read.
 /// </summary>
 internal sealed class QuorumStart(NodeOptions options, QuorumBuilder builder, IServiceProvider services)
 {
@@ -16,7 +17,8 @@ internal sealed class QuorumStart(NodeOptions options, QuorumBuilder builder, IS
     {
         var loggers = services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
 
-        // A start can wait for a host name, and the host has already taken over Ctrl-C and SIGTERM.
+        // Startup can wait for a host name to resolve, and must be cancellable through the host, which has already taken over Ctrl-C and
+        // SIGTERM.
         var stopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None;
 
         // Start on the thread pool, so that the application's synchronization context cannot cause a deadlock.
@@ -28,7 +30,9 @@ internal sealed class QuorumStart(NodeOptions options, QuorumBuilder builder, IS
 
     public QuorumNode Node => _node.Value;
 
-    /// <summary>Returns the start of a single node in memory, with the same processors and limits. A server gets any free port.</summary>
+    /// <summary>
+    /// Returns a starter for a single in-memory node with the same processors and limits, whose server listens on any free port.
+    /// </summary>
     public QuorumStart InMemory()
     {
         var local = NodeOptions.Local() with { Limits = options.Limits, Server = new() { ListenAddresses = ["127.0.0.1:0"] } };

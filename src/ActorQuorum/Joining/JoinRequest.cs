@@ -12,7 +12,11 @@ using Member = ActorQuorum.Etcd.Member;
 
 namespace ActorQuorum.Joining;
 
-/// <summary><c>cluster.join</c>: gets the members of a cluster from one of its nodes, and finds this node among them.</summary>
+/// <summary>
+/// Implements the <c>cluster.join</c> setting before a node starts: fetches the member list of an existing cluster from one of the
+/// configured addresses, and finds this node in it. A node that already has data only verifies that the addresses still lead to its own
+/// cluster.
+/// </summary>
 internal static class JoinRequest
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
@@ -23,14 +27,18 @@ internal static class JoinRequest
     /// </summary>
     private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Returns the options without addresses to ask, and with <c>Join</c> set if this node joins for the first time.</summary>
+    /// <summary>
+    /// Returns the options with the join addresses removed, and with <c>Join</c> set if this node joins for the first time.
+    /// </summary>
     /// <param name="options">The node's settings.</param>
     /// <param name="tls">TLS for the call, or null to use the node's own certificates.</param>
-    /// <param name="refusesFounder">Whether a founder's directory is an error. Otherwise all members can share the setting.</param>
+    /// <param name="refusesFounder">
+    /// Whether the data directory of an initial member is an error. If false, all members can share the setting.
+    /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="IOException">
     /// The node has no data, and no member responds, or the cluster needs a newer release or has not added this node yet. A node with data
-    /// fails only the <see cref="SuccessorCheck"/>.
+    /// fails only if its cluster has been replaced (see <see cref="SuccessorCheck"/>).
     /// </exception>
     public static async Task<NodeOptions> PrepareAsync(
         NodeOptions options, TlsClient? tls, bool refusesFounder, CancellationToken cancellationToken)
@@ -47,7 +55,7 @@ internal static class JoinRequest
             answer = await ListMembersAsync(options, tls, isFirst: stored is null, cancellationToken).ConfigureAwait(false);
             if (stored is not null && answer.Header.ClusterId != stored.ClusterId && StoredIdentity.IsUnused(options))
             {
-                // Only a quorum's answer shows that the other cluster exists, and is not waiting for its first start too.
+                // Only a response confirmed by a quorum shows that the other cluster exists and is not itself waiting to be bootstrapped.
                 answer = await ListMembersAsync(options, tls, isFirst: true, cancellationToken).ConfigureAwait(false);
                 stored = null;
             }
@@ -90,7 +98,9 @@ internal static class JoinRequest
         }
     }
 
-    /// <summary>For a first join, a quorum confirms the list.</summary>
+    /// <summary>
+    /// Fetches the member list. A first join uses a linearizable read and retries, whereas a restart makes a single attempt.
+    /// </summary>
     public static Task<MemberListResponse> ListMembersAsync(
         NodeOptions options, TlsClient? tls, bool isFirst, CancellationToken cancellationToken) =>
         ListMembersAsync(options, tls, needsQuorum: isFirst, triesOnce: !isFirst, cancellationToken);

@@ -6,7 +6,10 @@ using ActorQuorum.Tls;
 
 namespace ActorQuorum.Joining;
 
-/// <summary>Uses a node's own TLS settings to call a client address of its cluster.</summary>
+/// <summary>
+/// Builds TLS client settings from a node's own server and peer certificates, so that the node can call a client port of its cluster, for
+/// example to join, without separate client settings.
+/// </summary>
 internal static class OwnCertificates
 {
     public static TlsSettingNames Names { get; } = new("server.tls.authority", "server.tls.certificate", "server.tls.key");
@@ -16,9 +19,12 @@ internal static class OwnCertificates
         new[] { options.Server.Tls?.Authority, GetPeerSetting(options, "authority.path") }
             .Where(path => !string.IsNullOrEmpty(path)).Distinct().Append(null);
 
-    /// <summary>The node's certificate is presented only if the cluster requires one, because its name becomes the user.</summary>
+    /// <summary>
+    /// Creates the TLS client. The node's certificate is presented only if the cluster requires a client certificate, because the
+    /// certificate's name becomes the authenticated user.
+    /// </summary>
     /// <param name="options">The node's settings.</param>
-    /// <param name="authority">One of <see cref="GetAuthorities"/>.</param>
+    /// <param name="authority">One of the CAs from <see cref="GetAuthorities"/>.</param>
     /// <param name="callsItself">Whether only this node is called. It always recognizes the certificate of its client port.</param>
     /// <exception cref="ArgumentException">A file cannot be used.</exception>
     public static TlsClient CreateClient(NodeOptions options, string? authority, bool callsItself = false)
@@ -37,7 +43,10 @@ internal static class OwnCertificates
     private static string? GetPeerSetting(NodeOptions options, string key) =>
         options.Akka.GetString($"akka.remote.socket.tls.{key}", null) is { Length: > 0 } value ? value : null;
 
-    /// <summary>Assumes that the other members have the same rules for clients.</summary>
+    /// <summary>
+    /// Whether the server certificate would be rejected as a client certificate, assuming that the other members have the same rules as
+    /// this node.
+    /// </summary>
     private static bool IsRefusedAsClient(ServerTlsOptions tls)
     {
         try
@@ -55,7 +64,10 @@ internal static class OwnCertificates
         }
     }
 
-    /// <summary>The clients' authority need not have signed the nodes' certificates.</summary>
+    /// <summary>
+    /// Whether a server certificate belongs to this cluster: it is signed by the peer CA, or is this node's own. The CA for clients need
+    /// not have signed the nodes' certificates.
+    /// </summary>
     private static bool IsOfCluster(NodeOptions options, X509Certificate2 certificate, X509Chain? presented)
     {
         try

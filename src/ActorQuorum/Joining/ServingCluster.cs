@@ -7,20 +7,26 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Joining;
 
-/// <summary>A cluster that has answered with a quorum at a client address.</summary>
+/// <summary>
+/// A running cluster found at a client address: it has returned its member list with a linearizable read, so it has a quorum. Used to
+/// detect whether a node's own cluster has been replaced by a restored or recovered one.
+/// </summary>
 internal sealed record ServingCluster(string Address, MemberListResponse Answer)
 {
     public ulong Id => Answer.Header.ClusterId;
 
     public long Term => (long)Answer.Header.RaftTerm;
 
-    /// <summary>Whether a restore, <c>recover</c> or <c>solo</c> has created the cluster. Elections never reach such a term.</summary>
+    /// <summary>
+    /// Whether a restore, <c>aq recover</c> or <c>aq solo</c> created the cluster. These start at a term so high that elections never reach
+    /// it.
+    /// </summary>
     public bool IsRebuilt => Term >= FreshNumbers.WithoutClock.Term.Fallback;
 
-    /// <summary>Whether <c>solo</c> has created the cluster while its predecessor had a quorum.</summary>
+    /// <summary>Whether <c>aq solo</c> split the cluster off from a predecessor that still had a quorum.</summary>
     public bool IsSplitOff => SoloClusterId.Matches(Id);
 
-    /// <summary>Asks each address once, and leaves out those that do not answer in time.</summary>
+    /// <summary>Queries each address once, and omits those that do not respond in time.</summary>
     public static async Task<ServingCluster[]> FindAsync(
         NodeOptions options, IEnumerable<string> addresses, TlsClient? tls, CancellationToken cancellationToken)
     {

@@ -5,10 +5,13 @@ using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Joining;
 
-/// <summary>Tells whether a node has started before, and as which member.</summary>
+/// <summary>
+/// Reads the identity file in a node's data directory before the node starts, to find out whether it has run before and as which member,
+/// and reconciles that identity with the current settings.
+/// </summary>
 internal static class StoredIdentity
 {
-    /// <summary>Returns null if the node is free to found or join a cluster.</summary>
+    /// <summary>Returns the stored identity, or null if the node has none and is free to bootstrap or join a cluster.</summary>
     /// <exception cref="IOException">The data directory cannot be read.</exception>
     public static IdentityFile? Find(NodeOptions options)
     {
@@ -22,7 +25,10 @@ internal static class StoredIdentity
     /// <inheritdoc cref="UnusedDirectory.IsUnused"/>
     public static bool IsUnused(NodeOptions options) => UnusedDirectory.IsUnused(new LocalFileSystem(), options);
 
-    /// <summary>Returns a single member's settings under other names, or null if the directory was not made with those names.</summary>
+    /// <summary>
+    /// Returns the settings of a single-member cluster with another node name and cluster name, or null if the data directory was not
+    /// created with those names.
+    /// </summary>
     public static NodeOptions? Rename(NodeOptions options, IdentityFile stored, string name, string clusterName)
     {
         if (options.Members is not [var self] || stored.MemberName != name) return null;
@@ -31,8 +37,8 @@ internal static class StoredIdentity
     }
 
     /// <summary>
-    /// Lets a founder start although its list of founders or the cluster's name has changed. It then starts like a member that joined:
-    /// it learns the members from its log, and never founds a cluster.
+    /// Returns settings that let an initial member start although the configured list of initial members or the cluster name has changed.
+    /// It then starts like a member that joined: it learns the members from its log, and never bootstraps a cluster.
     /// </summary>
     public static NodeOptions Keep(NodeOptions options, IdentityFile stored)
     {
@@ -41,7 +47,8 @@ internal static class StoredIdentity
         // With another cluster name, the ids of the configured members are wrong too.
         var members = configured.Self.Id == stored.Member ? configured.Members : [];
 
-        // A restored directory may not have founded its cluster yet. The usual error then says to use the names of the restore.
+        // A restored directory may not have bootstrapped its cluster yet. Startup then fails with an error that says to use the names given
+        // to the restore.
         if (members.Count == 0 && stored.Era > 0) return options;
         return stored.MemberName != options.Name || stored.ConfiguredClusterId == configured.ClusterId
             ? options

@@ -10,12 +10,22 @@ using ActorQuorum.Platform.LocalFiles;
 namespace ActorQuorum.Joining;
 
 /// <summary>
-/// Keeps the old members of a recovered or restored cluster from forming a second quorum. The member's own log decides: a join
-/// address may belong to anyone by now, so a cluster there counts only if it has the ID or an address of a stored peer. Even then it may
-/// be a restore drill, so only a response at a peer's stored address, and with a peer's name, leaves a <see cref="StopMarker"/>.
+/// Prevents split brain after disaster recovery: keeps an old member from starting, and possibly forming a second quorum, when its cluster
+/// has been replaced by a recovered or restored one (the successor).
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Read the peers from the member's own log, and query their stored addresses and the join addresses.</item>
+/// <item>If the old cluster still has a quorum at any of them, the member may start.</item>
+/// <item>Otherwise a rebuilt cluster is a successor only if it responds at a stored address, or has the ID or address of a stored peer,
+/// because a join address may have been reassigned.</item>
+/// <item>A successor prevents the start. It may be just a restore drill, so a persistent <see cref="StopMarker"/> is written only if it
+/// responded at a peer's stored address and with a peer's name.</item>
+/// </list>
+/// </remarks>
 internal static class SuccessorCheck
 {
+    /// <summary>Throws if this node's cluster has been replaced.</summary>
     /// <exception cref="DataDirectoryException">A peer has replaced the cluster, and no peer has a quorum in the old one.</exception>
     public static async Task ThrowIfReplacedAsync(NodeOptions options, TlsClient? tls, CancellationToken cancellationToken)
     {
@@ -30,7 +40,7 @@ internal static class SuccessorCheck
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The start reports an unusable directory with its own remedy.
+            // Startup reports an unusable directory later, with its own remedy.
             return;
         }
 
@@ -42,7 +52,7 @@ internal static class SuccessorCheck
             .ConfigureAwait(false);
         if (clusters.Any(cluster => cluster.Id == identity.ClusterId)) return;
 
-        // The stored addresses come first, so a drill at a join address cannot hide a successor.
+        // The stored addresses come first, so a restore drill at a join address cannot hide a successor.
         if (clusters.FirstOrDefault(IsSuccessor) is not { } successor) return;
         var error = $"{options.Name} cannot join: its data directory {options.DataDirectory} belongs to cluster {identity.ClusterId:x}";
         var hasPeerName = successor.Answer.Members.Any(member => peers.Any(peer => peer.Contact.Name == member.Name));

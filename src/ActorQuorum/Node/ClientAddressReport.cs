@@ -5,14 +5,14 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Node;
 
 /// <summary>
-/// Stores a node's client address in the log after its start, as etcd does. This is needed if the members' settings contain only their
-/// own client addresses.
+/// Publishes a node's client address to the cluster after the node starts, through a membership update, as etcd does. This is needed when
+/// each member's settings contain only its own client address.
 /// </summary>
 internal static class ClientAddressReport
 {
     private static readonly TimeSpan s_interval = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Tries until the log has the address, or the node ends.</summary>
+    /// <summary>Retries until the address is committed or the node stops.</summary>
     public static async Task RunAsync(IMembershipNode node, NodeOptions options, Func<ReplicaView> getView, Task ended)
     {
         var address = options.Members.Single(member => member.Name == options.Name).ClientAddress;

@@ -1,6 +1,9 @@
 namespace ActorQuorum.Node;
 
-/// <summary>A limited wait for requests during a graceful stop. It ends early without a quorum, because no request could finish.</summary>
+/// <summary>
+/// Polls for a condition during a graceful shutdown, such as all requests having completed, up to a timeout. The wait ends early when the
+/// cluster has no quorum or leader, because no request could then complete.
+/// </summary>
 internal sealed class DrainWait(IQuorumNode node, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken)
 {
     public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(10);
@@ -8,14 +11,17 @@ internal sealed class DrainWait(IQuorumNode node, TimeSpan timeout, TimeProvider
     private readonly long _startedAt = time.GetTimestamp();
     private long _leaderSeenAt = time.GetTimestamp();
 
-    /// <summary>The default is long enough for an election with the default timeouts.</summary>
+    /// <summary>How long to keep waiting without a leader. The default is long enough for an election with the default timeouts.</summary>
     private TimeSpan MaxTimeWithoutLeader { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The transfer may take one election timeout, and the election two.</summary>
+    /// <summary>
+    /// Returns the time to allow for a leadership transfer: one election timeout for the transfer and two for the election, within 1 to 10
+    /// seconds.
+    /// </summary>
     public static TimeSpan GetHandOverTimeout(TimeSpan electionTimeout) =>
         TimeSpan.FromSeconds(Math.Clamp(3 * electionTimeout.TotalSeconds, 1, 10));
 
-    /// <summary>A wait that goes on without a leader, because the election is part of the hand-over.</summary>
+    /// <summary>Creates a wait that continues without a leader, because the election is part of the leadership transfer.</summary>
     public static DrainWait ForHandOver(IQuorumNode node, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken) =>
         new(node, timeout, time, cancellationToken) { MaxTimeWithoutLeader = timeout };
 

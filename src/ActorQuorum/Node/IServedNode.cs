@@ -12,15 +12,24 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node;
 
-/// <summary>The features of a node that the server needs beyond the public API.</summary>
+/// <summary>
+/// The internal features of a node that the etcd-compatible server (gRPC and HTTP) needs beyond the public <see cref="IQuorumNode"/> API.
+/// <see cref="QuorumNode"/> implements it.
+/// </summary>
 internal interface IServedNode : IWatchSource
 {
-    /// <summary>The view that the node's actors publish, or null without actors. It is cheaper to read than the whole status.</summary>
+    /// <summary>
+    /// The status and state that the node's actors publish, or null if the node has no actors. It is cheaper to read than
+    /// <see cref="IQuorumNode.Status"/>.
+    /// </summary>
     ReplicaView? View => null;
 
     NodeCertificates? Certificates => null;
 
-    /// <summary>The users and roles as of the node's last applied entry, without what a restarted node's log revokes.</summary>
+    /// <summary>
+    /// The users and roles as of the node's last applied entry. After a restart, it excludes the access that entries not yet replayed will
+    /// revoke.
+    /// </summary>
     AuthState Auth { get; }
 
     /// <summary>Whether the node has restarted, and has not yet reapplied all changes to users and roles in its log.</summary>
@@ -48,13 +57,19 @@ internal interface IServedNode : IWatchSource
     /// <summary>The number of keys as of the node's last applied entry.</summary>
     int KeyCount { get; }
 
-    /// <summary>Returns the node itself, or the node that a program's wrapper reports on. Null for any other kind of node.</summary>
+    /// <summary>
+    /// Returns the node itself or, for an application's wrapper, the node whose status the wrapper returns. Null for any other kind of
+    /// node.
+    /// </summary>
     static IServedNode? Of(IQuorumNode node) => node as IServedNode ?? node.Status?.Origin as IServedNode;
 
-    /// <summary>Completes in a batch with other requests, for higher throughput. The caller's continuation must not block.</summary>
+    /// <summary>
+    /// Submits a request whose completion is batched with that of other requests, for higher throughput. The caller's continuation must not
+    /// block.
+    /// </summary>
     /// <remarks>
-    /// Await the result exactly once. A request that is not admitted throws at once. The node takes over the array of a command, and can
-    /// write to the bytes before it. So pass each command only once.
+    /// Await the result exactly once. A request that is not admitted throws synchronously. The node takes ownership of a command's array
+    /// and may write to the bytes before the command, so pass each command only once.
     /// </remarks>
     ValueTask<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
 
@@ -62,18 +77,18 @@ internal interface IServedNode : IWatchSource
     ValueTask<CommandResult> QueryInBatchAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, Requester? requester, CancellationToken cancellationToken);
 
-    /// <summary>Collects the internal state of the node's actors, one after another, so at slightly different times.</summary>
-    /// <exception cref="QuorumException">The node has stopped, or its actors did not answer in time.</exception>
+    /// <summary>Collects the internal state of the node's actors, one after another, and therefore at slightly different times.</summary>
+    /// <exception cref="QuorumException">The node has stopped, or its actors did not respond in time.</exception>
     Task<DebugReport> InspectAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Asks all reachable members for their status, even without a leader, and waits briefly for their replies.</summary>
-    /// <exception cref="QuorumException">The node has stopped, or its actors did not answer in time.</exception>
+    /// <exception cref="QuorumException">The node has stopped, or its actors did not respond in time.</exception>
     Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken);
 
     /// <summary>Measures the node's clock, disk, descriptors, memory and certificates. It reads files, so it is slow.</summary>
     Examination Examine();
 
-    /// <summary>Returns the size of the store at which puts are refused.</summary>
+    /// <summary>Returns the store size at which puts are rejected.</summary>
     long GetCapacityBytes();
 
     /// <summary>Takes a snapshot of this node's applied state. The caller must dispose it.</summary>
@@ -82,7 +97,7 @@ internal interface IServedNode : IWatchSource
     /// </exception>
     Task<SnapshotExport> ExportAsync(CancellationToken cancellationToken);
 
-    /// <summary>Hands over leadership to a voter once it has caught up. Returns true if this node is no longer the leader.</summary>
+    /// <summary>Transfers leadership to a voter once it has caught up. Returns true if this node is no longer the leader.</summary>
     Task<bool> HandOverAsync(MemberId successor, TimeSpan timeout);
 
     IAsyncEnumerable<StoreChanges> IWatchSource.WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken)

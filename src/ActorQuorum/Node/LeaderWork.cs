@@ -3,7 +3,10 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Node;
 
-/// <summary>Runs work once per term while a node is the leader, starting after a delay. Runs never overlap.</summary>
+/// <summary>
+/// Runs an application's callback once per term while a node is the leader, after a delay, and cancels it when the leadership is lost. Runs
+/// never overlap.
+/// </summary>
 internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, Func<TimeSpan> delay, TimeProvider time)
 {
     private readonly Func<NodeRole, CancellationToken, Task> _work = work;
@@ -43,7 +46,7 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         }
     }
 
-    /// <summary>Cancels the work at once if its term is over. The stream of roles would have to wait for the thread pool.</summary>
+    /// <summary>Cancels the work at once if its term is over, without waiting for the thread pool as the stream of roles does.</summary>
     public void OnRoleChanged(NodeRole role)
     {
         if (_latest is { } run && !(role.IsLeader && role.Term == run.Term)) run.CancelUrgently();

@@ -6,12 +6,17 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Node;
 
-/// <param name="Keys">The keys that were given up.</param>
-/// <param name="RefusedIndex">The blocked entry that was refused, or zero.</param>
+/// <summary>The result of discarding lost keys.</summary>
+/// <param name="Keys">The keys that were discarded.</param>
+/// <param name="RefusedIndex">The index of the log entry that was blocked by a lost value and has been rejected, or zero.</param>
 /// <param name="HasMore">Whether more of the chosen keys are lost than one command can hold.</param>
 internal sealed record GivenUp(IReadOnlyList<LostKey> Keys, long RefusedIndex, bool HasMore);
 
-/// <summary>Lists and gives up the values that a running node has lost (docs/operate/corruption.md, "Discard lost values").</summary>
+/// <summary>
+/// Lets an operator list and discard the lost keys of a running node: keys whose value is corrupt on disk and could not be repaired from
+/// another member. A write that needs a lost value blocks the node from applying the log, so discarding the key also rejects that write.
+/// See docs/operate/corruption.md, "Discard lost values".
+/// </summary>
 internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time)
 {
     /// <summary>The oldest revision that can be read.</summary>
@@ -25,9 +30,9 @@ internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time
         return LostKey.Group(view, Values?.Damaged.Lost.Prune(value => LostKey.IsInUse(view, value)) ?? []);
     }
 
-    /// <summary>Gives up as many of the chosen keys as fit into one command.</summary>
+    /// <summary>Discards as many of the chosen keys as fit into one command.</summary>
     /// <param name="names">The keys, or null for all that are lost. A key that is not lost is skipped.</param>
-    /// <param name="ignoresAbsent">Whether to continue although a member does not answer.</param>
+    /// <param name="ignoresAbsent">Whether to continue although a member does not respond.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="QuorumException">The cluster has no quorum, or another member may have the values.</exception>
     public async Task<GivenUp> GiveUpAsync(IReadOnlySet<string>? names, bool ignoresAbsent, CancellationToken cancellationToken)
@@ -58,7 +63,10 @@ internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time
         .Split(blockedIndex, keys.Select(key => (key.Version.Key, key.Version.ModRevision)), setup.Options.Limits.RequestSizeBytes / 2)
         .First();
 
-    /// <summary>An entry that a member has applied must not be refused, because a client may have seen its result.</summary>
+    /// <summary>
+    /// Throws if a member is absent and may still have the values, or has already applied the blocked entry. Such an entry must not be
+    /// rejected, because a client may have seen its result.
+    /// </summary>
     private async Task CheckMembersAsync(long blockedIndex, bool ignoresAbsent, CancellationToken cancellationToken)
     {
         var members = (await ((IServedNode)node).SurveyAsync(cancellationToken).ConfigureAwait(false)).Members;
@@ -72,7 +80,10 @@ internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time
         }
     }
 
-    /// <summary>Asks the members once more, because one with the value may have returned since the last attempt.</summary>
+    /// <summary>
+    /// Retries the repair from the other members, because a member with the value may have come back, and returns the keys that are still
+    /// lost.
+    /// </summary>
     private async Task<List<LostKey>> KeepLostAsync(List<LostKey> keys, CancellationToken cancellationToken)
     {
         try

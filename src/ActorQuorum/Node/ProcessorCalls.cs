@@ -2,7 +2,10 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum;
 
-/// <summary>Sends commands to processors.</summary>
+/// <summary>
+/// Extension methods that send commands to processors through an embedded node. A processor is a command handler of your own that runs
+/// atomically on the leader.
+/// </summary>
 public static class ProcessorCalls
 {
     /// <inheritdoc cref="QuorumStore.EnqueueAsync"/>

@@ -3,12 +3,12 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum;
 
-/// <content>The steps of a graceful stop that come before <see cref="StopAsync"/>.</content>
+// Graceful shutdown: before StopAsync, the node transfers its leadership and lets pending requests complete.
 public sealed partial class QuorumNode
 {
     internal static TimeSpan DrainTimeout { get; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Whether this node is connected to a majority of the voters, or to a leader that may be.</summary>
+    /// <summary>Whether this node is connected to a majority of the voters, or to a leader that may itself reach a majority.</summary>
     internal bool ReachesQuorum
     {
         get
@@ -20,7 +20,7 @@ public sealed partial class QuorumNode
         }
     }
 
-    /// <summary>Hands over leadership, and waits for the pending requests, including those that followers have forwarded.</summary>
+    /// <summary>Transfers leadership, and waits for the pending requests, including those that followers have forwarded.</summary>
     /// <param name="cancellationToken">Ends the wait, without an exception.</param>
     internal async Task DrainAsync(CancellationToken cancellationToken)
     {
@@ -28,7 +28,7 @@ public sealed partial class QuorumNode
         {
             var timeout = DrainWait.GetHandOverTimeout(_options.Election.Timeout);
 
-            // This node stays until it knows its successor, which may need its vote.
+            // Keep running until a new leader is known, because the successor may need this node's vote.
             _ = HandOverAsync(timeout);
             await DrainWait.ForHandOver(this, timeout, TimeProvider.System, cancellationToken)
                 .UntilAsync(() => Status is { Leader.IsNone: false } status && status.Leader != status.Self.Id).ConfigureAwait(false);

@@ -7,10 +7,11 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum;
 
-/// <content>Keeps requests that visit many keys from delaying other requests.</content>
+// Runs expensive requests (large range reads, hashes of the store, and writes that visit many keys) on separate threads and with limited
+// concurrency, so that they do not delay other requests.
 public sealed partial class QuorumNode
 {
-    // A hash reads every value. One runs at a time, and leaves the lanes to other reads.
+    // A hash reads every value, so only one runs at a time, on its own thread instead of the shared reader threads.
     private readonly ExpensiveWork _hashes = new(maxThreads: 1);
     private readonly HashPace _hashPace;
 
@@ -19,10 +20,10 @@ public sealed partial class QuorumNode
     private readonly SemaphoreSlim _expensiveWriteSlot = new(1);
 #pragma warning restore CA2213
 
-    /// <summary>Runs a hash, or a query that was not complete after its first piece.</summary>
+    /// <summary>Runs a hash of the store, or a query that exceeded the work allowed inline, on another thread.</summary>
     /// <param name="view">The state to read.</param>
     /// <param name="call">The query.</param>
-    /// <param name="steps">The query has at least this many steps. Null for a hash.</param>
+    /// <param name="steps">A lower bound on the query's cost in steps. Null for a hash.</param>
     private async Task<CommandResult> QueryOnThreadAsync(KeyValueView view, LocalCall call, long? steps)
     {
         var (reader, query, cancellationToken) = (call.Reader!, call.Payload, call.CancellationToken);
@@ -57,7 +58,8 @@ public sealed partial class QuorumNode
             throw TooManyExpensiveRequests();
         try
         {
-            // The read also waits for committed commands whose callers have given up, so those commands cannot pile up in the log.
+            // Check the command's cost with a linearizable read first. The read also waits for committed commands whose callers have timed
+            // out, so those cannot pile up in the log.
             var check = await _instance.AskAsync(new(RequestKind.Query, default, cancellationToken)
             {
                 Read = (view, _) => new(Scheduler.RunOnNewThread(

@@ -7,7 +7,7 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum;
 
-/// <content>Membership changes.</content>
+// Membership changes: adding, promoting, removing and updating members. Each change is validated here, and committed through the leader.
 public sealed partial class QuorumNode : IMembershipNode
 {
     /// <summary>Adds members as learners, and promotes them together once all of them have caught up.</summary>
@@ -47,7 +47,7 @@ public sealed partial class QuorumNode : IMembershipNode
         IReadOnlyCollection<MemberId> members, CancellationToken cancellationToken = default) =>
         ChangeMembersAsync(new PromoteMembers(ToMemberIds(members)), cancellationToken);
 
-    /// <summary>Removes members in a single change. Their processes keep running, but refuse requests, until you stop them.</summary>
+    /// <summary>Removes members in a single change. Their processes keep running, but reject requests, until you stop them.</summary>
     /// <param name="members">The members.</param>
     /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
     /// <returns>The remaining members.</returns>

@@ -12,7 +12,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum;
 
-/// <content>The most commonly used parts of the API.</content>
+// The most commonly used parts of the public API: starting a node, accessing its store and leases, observing its role, and running work
+// while it is the leader.
 public sealed partial class QuorumNode
 {
     private QuorumStore? _store;
@@ -54,8 +55,8 @@ public sealed partial class QuorumNode
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <returns>The running node.</returns>
     /// <exception cref="IOException">
-    /// The peer port is in use; a role script cannot be run; the data directory is locked, is damaged or belongs to another node;
-    /// or the log requires a processor that was not added.
+    /// The peer port is in use; a role script cannot be run; the data directory is locked, is corrupt or belongs to another node; or the
+    /// log requires a processor that was not added.
     /// </exception>
     public static Task<QuorumNode> StartAsync(
         NodeOptions options, Action<QuorumBuilder>? configure = null, ILoggerFactory? loggers = null,

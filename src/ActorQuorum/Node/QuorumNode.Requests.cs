@@ -10,14 +10,16 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum;
 
-/// <content>Commands and queries, with individual or batched completion.</content>
+// Submits commands (writes) and queries (reads) from this process. Each request passes admission control and goes to the actors, except
+// that serializable reads use the published state directly. The server's requests complete in batches (see AnswerBatches), and an
+// application's requests complete individually.
 public sealed partial class QuorumNode : ILeaseKeeper
 {
     private const int MaxQueryAttempts = 3;
 
     private readonly AnswerBatches _batches = new();
 
-    /// <summary>Cached, because each query needs it.</summary>
+    /// <summary>The delegate for <c>ReadAsync</c>, cached to avoid an allocation for each query.</summary>
     private Func<KeyValueView, LocalCall, ValueTask<CommandResult>> ReadView => field ??= ReadAsync;
 
     /// <inheritdoc/>
@@ -39,7 +41,10 @@ public sealed partial class QuorumNode : ILeaseKeeper
         ReadOnlyMemory<byte> query, Consistency consistency, Requester? requester, CancellationToken cancellationToken) =>
         QueryAsync(query, consistency, _batches, requester, cancellationToken);
 
-    /// <summary>A program may reuse its array at once. The <see cref="Headroom"/> saves the copy that numbering would make.</summary>
+    /// <summary>
+    /// Copies a payload, because the application may reuse its array at once. The copy has <see cref="Headroom"/> in front, so that the
+    /// header with the write's sequence number can be added without another copy.
+    /// </summary>
     private ReadOnlyMemory<byte> Copy(ReadOnlyMemory<byte> payload, int headerBytes)
     {
         ThrowIfTooLarge(payload);
@@ -61,7 +66,7 @@ public sealed partial class QuorumNode : ILeaseKeeper
         bool isExpensive;
         using (DiskReads.Forbid()) isExpensive = view.IsExpensiveWrite(call.Payload);
 
-        // The first estimate also ends at a block of the index that is not cached.
+        // The first estimate cannot read from disk, and reports an uncached index block as expensive. So repeat it on a reader thread.
         if (isExpensive)
         {
             isExpensive = await _instance.Reader.RunOnThreadAsync(call.Payload, view.IsExpensiveWrite, new(null, call.CancellationToken))
@@ -90,7 +95,7 @@ public sealed partial class QuorumNode : ILeaseKeeper
     {
         using var permit = Admit(call.Payload, call.CancellationToken);
 
-        // Yield, because a program that reads in a loop would otherwise never return to its caller.
+        // Yield, because an application that reads in a loop would otherwise never return to its caller.
         if (call.Batches is null) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         _services.Tally.RecordSerializableRead();
         var instance = _instance;

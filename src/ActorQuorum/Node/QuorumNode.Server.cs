@@ -12,7 +12,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum;
 
-/// <content>Capabilities used only by the client-facing server.</content>
+// Implements IServedNode, the internal features that the etcd-compatible server needs. Most members delegate to the current RaftInstance.
 public sealed partial class QuorumNode : IServedNode
 {
     internal ReplicaView View => _instance.Actors.View;
@@ -51,7 +51,10 @@ public sealed partial class QuorumNode : IServedNode
 
     Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);
 
-    /// <summary>The read waits until this member has all acknowledged writes. A member that is cut off would export old data.</summary>
+    /// <summary>
+    /// Exports a snapshot that contains all acknowledged writes. It makes a linearizable read first, because a partitioned member would
+    /// otherwise export stale data.
+    /// </summary>
     private async Task<SnapshotExport> ExportCurrentAsync(CancellationToken cancellationToken)
     {
         var probe = Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, Caller.Process);

@@ -10,7 +10,8 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum;
 
-/// <content>Solo, reset, repair and reload. Each stops the current instance, can change the data directory, and starts a new one.</content>
+// The operations that restart the node within the process: solo (force a new single-node cluster), reset (delete the data), repair
+// (discard diverged data) and reload. Each stops the current RaftInstance, may change the data directory, and starts a new instance.
 public sealed partial class QuorumNode : ISoloNode
 {
     private const int PortAttempts = 50;
@@ -57,7 +58,7 @@ public sealed partial class QuorumNode : ISoloNode
         var isSplitOff = false;
         return RestartAsync(ShutdownReason.Solo, ValidateSolo, store => MakeSolo(store, isSplitOff), cancellationToken, PrepareAsync);
 
-        // A node that is already alone leaves nobody, so it keeps its relation to its former peers.
+        // A node that is already the only member leaves no one behind, so it keeps its existing split-off flag.
         async Task PrepareAsync() =>
             isSplitOff = Members.Count == 1 ? SoloClusterId.Matches(Status.ClusterId) : await HasQuorumAsync().ConfigureAwait(false);
     }
@@ -78,7 +79,7 @@ public sealed partial class QuorumNode : ISoloNode
     public Task ResetAsync(CancellationToken cancellationToken = default) =>
         RestartAsync(ShutdownReason.Reset, ValidateReset, Reset, cancellationToken);
 
-    /// <summary>Deletes this node's damaged state, so that it receives the leader's state.</summary>
+    /// <summary>Deletes this node's corrupt state, so that it receives the leader's state.</summary>
     internal async Task RepairAsync()
     {
         try
@@ -93,7 +94,9 @@ public sealed partial class QuorumNode : ISoloNode
         }
     }
 
-    /// <summary>Loads the newest snapshot and the log again. The old state leaves the memory first.</summary>
+    /// <summary>
+    /// Reloads the newest snapshot and the log. The old state is released first, so that both are never in memory together.
+    /// </summary>
     private async Task ReloadAsync()
     {
         try
@@ -137,7 +140,9 @@ public sealed partial class QuorumNode : ISoloNode
             : null;
     }
 
-    /// <summary>Makes a linearizable read, because a node still knows a leader for a while after the majority is lost.</summary>
+    /// <summary>
+    /// Tests for a quorum with a linearizable read, because a node still knows a leader for a while after the majority is lost.
+    /// </summary>
     private async Task<bool> HasQuorumAsync()
     {
         using var timeout = new CancellationTokenSource(s_quorumTimeout + _options.Election.Timeout, _services.Time);

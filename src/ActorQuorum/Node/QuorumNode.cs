@@ -21,8 +21,14 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum;
 
-/// <summary>A node of a cluster, running in this process.</summary>
-/// <remarks>If the node leaves its cluster or is reset, it restarts internally. This object remains valid.</remarks>
+/// <summary>
+/// A member of a Raft cluster, embedded in this process. It is the application's entry point for reading and writing the replicated store,
+/// observing leadership, and changing the membership.
+/// </summary>
+/// <remarks>
+/// Create it with <c>StartAsync</c>, or with <c>AddActorQuorum</c> in a generic host. If the node leaves its cluster or is reset, it
+/// restarts internally, and this object remains valid.
+/// </remarks>
 public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDisposable, IDisposable
 {
     private readonly LastingServices _services;
@@ -64,7 +70,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     /// <summary>Completes when no role script is running or waiting.</summary>
     internal Task ScriptsEnded => _services.Roles.Idle;
 
-    /// <summary>The current instance. A restart replaces it.</summary>
+    /// <summary>The replica of the current <see cref="RaftInstance"/>. An internal restart replaces it.</summary>
     internal Replica Replica => _instance.Actors.Replica;
 
     /// <inheritdoc cref="Replica"/>
@@ -154,7 +160,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     /// <inheritdoc cref="IServedNode.InspectAsync"/>
     internal Task<DebugReport> InspectAsync(CancellationToken cancellationToken = default) => _instance.InspectAsync(cancellationToken);
 
-    /// <summary>Hands leadership over to the most up-to-date follower, if one can catch up in time.</summary>
+    /// <summary>Transfers leadership to the most up-to-date follower, if one can catch up in time.</summary>
     /// <remarks>
     /// Among followers that have caught up, the highest <see cref="ElectionOptions.Priority"/> wins. This node's own priority does not
     /// bring the leadership back for at least 45 seconds.
@@ -166,7 +172,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     Task<bool> IServedNode.HandOverAsync(MemberId successor, TimeSpan timeout) => _instance.HandOverAsync(timeout, successor);
 
     /// <summary>
-    /// Stops the node, which refuses new requests, fails the pending ones and closes its log. If the node was the leader, its
+    /// Stops the node, which rejects new requests, fails the pending ones and closes its log. If the node was the leader, its
     /// <c>roles.on-follower</c> script runs to completion.
     /// </summary>
     /// <returns>A task that completes when everything is closed.</returns>
@@ -222,7 +228,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         await _restartGate.WaitAsync().ConfigureAwait(false);
         var instance = _instance;
 
-        // Give up leadership first, so that role scripts and RoleChanges readers can finish while the instance shuts down.
+        // Report the loss of leadership first, so that role scripts and RoleChanges readers can finish while the instance shuts down.
         _ended.TrySetResult();
         NotifyRoleReaders();
         instance.BeginShutdown(ShutdownReason.Stop);

@@ -4,7 +4,10 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.Node;
 
-/// <summary>The readiness check of .NET's generic host and of Akka.Hosting.</summary>
+/// <summary>
+/// The readiness health check of an embedded node, for .NET's generic host and Akka.Hosting. It passes when a linearizable read succeeds
+/// within a second.
+/// </summary>
 internal sealed class ReadyCheck(QuorumNode quorum) : IHealthCheck
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
@@ -12,7 +15,10 @@ internal sealed class ReadyCheck(QuorumNode quorum) : IHealthCheck
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
         CheckReadyAsync(quorum, context.Registration.FailureStatus, cancellationToken);
 
-    /// <summary>Checks that the node can reach a leader and has caught up with the log. Its other problems only degrade it.</summary>
+    /// <summary>
+    /// Checks that the node can reach a leader and has caught up with the log. Other problems of the node make the result degraded, not
+    /// unhealthy.
+    /// </summary>
     public static async Task<HealthCheckResult> CheckReadyAsync(
         QuorumNode node, HealthStatus failureStatus, CancellationToken cancellationToken)
     {
@@ -45,7 +51,7 @@ internal sealed class ReadyCheck(QuorumNode quorum) : IHealthCheck
     }
 }
 
-/// <summary>Passes only on the leader.</summary>
+/// <summary>A health check that passes only on the leader.</summary>
 internal sealed class LeaderHealthCheck(QuorumNode node) : IHealthCheck
 {
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>

@@ -12,14 +12,20 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node;
 
-/// <summary>Returns the changes of a watch as an asynchronous sequence.</summary>
+/// <summary>
+/// Implements key watches for an embedded node: reads a watch of the node's <see cref="WatchHub"/> as an asynchronous sequence with one
+/// item per revision, and loads large values from disk within the clients' memory budget.
+/// </summary>
 internal static class StoreWatch
 {
     private const int MaxChanges = 1000;
     private const long MaxBytes = 1 << 20;
     private static readonly TimeSpan s_memoryRetryDelay = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>If <paramref name="from"/> is 0, reads the changes after revision <paramref name="now"/>.</summary>
+    /// <summary>
+    /// Streams the changes to <paramref name="keys"/>, starting at revision <paramref name="from"/>, or after revision
+    /// <paramref name="now"/> if <paramref name="from"/> is 0.
+    /// </summary>
     public static async IAsyncEnumerable<StoreChanges> ReadAsync(
         WatchHub hub, KeyInterval keys, long from, long now, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -53,7 +59,9 @@ internal static class StoreWatch
     }
 
     /// <summary>Reads the values of one revision. Returns null if they have been compacted in the meantime.</summary>
-    /// <exception cref="QuorumException">The values can never fit into memory. One revision can delete the whole store.</exception>
+    /// <exception cref="QuorumException">
+    /// The values can never fit into memory, for example because the revision deleted the whole store.
+    /// </exception>
     private static async Task<StoreChanges?> TryLoadAsync(
         WatchHub hub, List<KeyVersion> changes, Watch watch, CancellationToken cancellationToken)
     {

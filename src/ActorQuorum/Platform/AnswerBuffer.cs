@@ -4,19 +4,20 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.Platform;
 
 /// <summary>
-/// The memory of a large answer. A new array of that size needs fresh pages and a full collection, which cost more than its content. So a
-/// server gives the buffer back when it has sent the answer. Any other reader leaves it to the collector.
+/// A pooled buffer for a large response. Allocating a new array of that size needs fresh pages and a full garbage collection, which cost
+/// more than filling it. The server calls <see cref="Return"/> once it has sent the response, and any other reader simply leaves the buffer
+/// to the garbage collector.
 /// </summary>
 internal sealed class AnswerBuffer : MemoryManager<byte>
 {
     private const int MinBytes = 32 << 10;
 
-    /// <summary>An array is at most this part larger than its answer.</summary>
+    /// <summary>A reused array may exceed the response's size by at most that size divided by this number.</summary>
     private const int SlackDivisor = 8;
 
     private static readonly long s_maxFreeBytes = Math.Min(HeapAccount.Process.TotalBytes / 128, 16 << 20);
 
-    /// <summary>Oldest first.</summary>
+    /// <summary>The unused arrays, oldest first.</summary>
     private static readonly List<byte[]> s_free = [];
     private static long s_freeBytes;
 
@@ -38,7 +39,7 @@ internal sealed class AnswerBuffer : MemoryManager<byte>
 #pragma warning restore CA2000
     }
 
-    /// <summary>Takes back the memory of an answer that nobody reads any more. It ignores memory of any other origin.</summary>
+    /// <summary>Returns the memory of a response that is no longer read to the pool. Memory of any other origin is ignored.</summary>
     public static void Return(ReadOnlyMemory<byte> answer)
     {
         if (MemoryMarshal.TryGetMemoryManager(answer, out AnswerBuffer? buffer)) buffer.Dispose(disposing: true);

@@ -4,8 +4,9 @@ using System.Numerics;
 namespace ActorQuorum.Platform;
 
 /// <summary>
-/// Lends buffers whose size depends on a value or a message. It keeps at most a 16th of the heap in large ones, and at most 16 MiB.
-/// The runtime's pool keeps one of each size for every thread, and does not give them up when an allocation fails.
+/// An array pool for buffers whose size depends on a value or a message. Small buffers come from the shared pool, and large ones from a
+/// pool that retains at most 1/16 of the heap and at most 16 MiB. The shared pool is unsuitable for large buffers, because it retains one
+/// of each size for every thread, and does not release them when an allocation fails.
 /// </summary>
 internal static class BufferPool
 {

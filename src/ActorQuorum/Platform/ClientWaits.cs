@@ -1,8 +1,9 @@
 namespace ActorQuorum.Platform;
 
 /// <summary>
-/// The reservations that are waiting for a client to read or send. When a budget is exhausted, it takes the memory of clients that have
-/// stalled, so that they cannot starve the others.
+/// Protects the server's memory from slow clients. It tracks the memory reservations of calls that are waiting for their client to read or
+/// send. When a <see cref="MemoryBudget"/> is exhausted, it reclaims the memory of clients that have stalled, which aborts their calls, so
+/// that they cannot starve the others.
 /// </summary>
 internal sealed class ClientWaits
 {
@@ -12,9 +13,10 @@ internal sealed class ClientWaits
     private readonly Lock _gate = new();
     private readonly HashSet<Wait> _waits = [];
 
+    /// <summary>Registers a reservation whose call is waiting for its client.</summary>
     /// <param name="memory">The reservation.</param>
     /// <param name="time">The clock.</param>
-    /// <param name="done">Completes when the client has done its part. The owner may notice that much later.</param>
+    /// <param name="done">Completes when the client has read or sent the data, which the call may notice much later.</param>
     public Wait Begin(MemoryReservation memory, TimeProvider time, Task? done = null)
     {
         var wait = new Wait(this, memory, time, done);
@@ -22,13 +24,16 @@ internal sealed class ClientWaits
         return wait;
     }
 
-    /// <summary>Whether a large part of a budget is waiting for clients, and may therefore be free soon.</summary>
+    /// <summary>Whether a large reservation in a budget is waiting for its client, and may therefore be released soon.</summary>
     public bool HasLarge(MemoryBudget budget)
     {
         lock (_gate) return _waits.Any(wait => wait.Memory.SizeBytes > MemoryBudget.SmallBytes && wait.Memory.Budget.IsPartOf(budget));
     }
 
-    /// <summary>Returns memory of stalled clients to a budget, the largest first. Ends no call unless that frees enough.</summary>
+    /// <summary>
+    /// Reclaims the memory of stalled clients for a budget, largest first. Aborts no call unless doing so frees
+    /// <paramref name="sizeBytes"/>.
+    /// </summary>
     public bool TryReclaim(MemoryBudget budget, long sizeBytes)
     {
         lock (_gate)
@@ -55,7 +60,7 @@ internal sealed class ClientWaits
 
         public MemoryReservation Memory => memory;
 
-        /// <summary>Completes if the memory was given to others. The owner must then end the call.</summary>
+        /// <summary>Completes if the memory was reclaimed. The owner must then abort the call.</summary>
         public Task Reclaimed => _reclaimed.Task;
 
         public bool IsStalled => _grace.HasExpired && done?.IsCompleted != true;

@@ -3,15 +3,16 @@ using System.Buffers.Binary;
 namespace ActorQuorum.Platform;
 
 /// <summary>
-/// The feature levels (docs/internals/state-machine.md). A cluster's level is stored in its log, and says which commands, formats and
-/// messages its members may use.
+/// The feature levels, which make rolling upgrades safe, like etcd's cluster version. A cluster's level is stored in its log, rises once
+/// all members support a higher one, and determines which commands, formats and messages they may use. Each constant names the first level
+/// that has a feature. See docs/internals/state-machine.md.
 /// </summary>
 internal static class FeatureLevel
 {
     /// <summary>The level of a log without a level entry, and of a member that reports no level.</summary>
     public const int Initial = 1;
 
-    /// <summary>The first level at which leaders record the remaining time of leases.</summary>
+    /// <summary>The first level at which leaders checkpoint the remaining TTL of leases.</summary>
     public const int LeaseTimes = 3;
 
     /// <summary>The first level with write sessions and idempotency keys.</summary>
@@ -20,37 +21,45 @@ internal static class FeatureLevel
     /// <summary>The first level at which a node's own snapshot may refer to value files instead of containing large values.</summary>
     public const int ValueFiles = 5;
 
-    /// <summary>The first level at which an operator can give up lost values.</summary>
+    /// <summary>The first level at which an operator can discard lost values.</summary>
     public const int LostValues = 6;
 
-    /// <summary>The first level at which a session remembers a result that came from an idempotency key.</summary>
+    /// <summary>The first level at which a write session remembers a result that came from an idempotency key.</summary>
     public const int KeyedRepeats = 6;
 
-    /// <summary>The first level at which keys move to index files, and a transfer can leave out what the follower has.</summary>
+    /// <summary>
+    /// The first level at which keys move to SSTables, and a snapshot transfer can omit the files that the follower already has.
+    /// </summary>
     public const int IndexFiles = 7;
 
-    /// <summary>The first level at which the state machine appends events, and compacts the journals separately.</summary>
+    /// <summary>
+    /// The first level at which the state machine appends Akka.Persistence events, and compacts journals separately from other keys.
+    /// </summary>
     public const int Appends = 8;
 
-    /// <summary>The first level at which the state machine deletes the first events of a record.</summary>
+    /// <summary>The first level at which the state machine can delete the first events of a stored batch of events.</summary>
     public const int TrimmedRecords = 9;
 
-    /// <summary>The first level at which an append can refuse a writer that is ahead of the stored events.</summary>
+    /// <summary>The first level at which an append can reject a writer whose sequence number is ahead of the stored events.</summary>
     public const int StrictAppends = 9;
 
-    /// <summary>A txn can have more than 128 operations.</summary>
+    /// <summary>The first level at which a transaction can have more than 128 operations.</summary>
     public const int WideTxns = Appends;
 
-    /// <summary>The first level at which a snapshot can list parts of index files and removals, and members repair ranges.</summary>
+    /// <summary>
+    /// The first level at which a snapshot can list parts of SSTables and range tombstones, and members repair key ranges.
+    /// </summary>
     public const int BoundedSteps = 9;
 
     /// <summary>The first level at which one entry can hold several puts.</summary>
     public const int PutBatches = 9;
 
-    /// <summary>The first level at which a journal can have several clusters, and an id can be erased from the files.</summary>
+    /// <summary>The first level at which a journal can span several clusters, and a persistence ID can be purged from the files.</summary>
     public const int JournalClusters = 9;
 
-    /// <summary>The first level at which a journal keeps a record for each id, and an append names its writer.</summary>
+    /// <summary>
+    /// The first level at which a journal keeps a metadata record for each persistence ID, and an append names its writer.
+    /// </summary>
     public const int IdRecords = 10;
 
     /// <summary>The first level at which the log holds the outcomes of processors, so that no member executes their commands.</summary>

@@ -1,8 +1,9 @@
 namespace ActorQuorum.Platform;
 
 /// <summary>
-/// Divides the heap of a process among all its nodes. A quarter is left for the runtime, the collector and the messages between members.
-/// The stores come first, because committed data cannot be refused. Connections and clients share the rest.
+/// Divides the managed heap of a process among all its nodes, so that load causes rejected requests instead of an out-of-memory crash. A
+/// quarter is left for the runtime, the garbage collector and peer messages. The stores have priority for the rest, because committed data
+/// cannot be rejected, and client connections and requests share what remains.
 /// </summary>
 /// <param name="totalBytes">The memory that the process can use.</param>
 internal sealed class HeapAccount(long totalBytes)
@@ -20,24 +21,28 @@ internal sealed class HeapAccount(long totalBytes)
 
     public long UsedBytes => Interlocked.Read(ref _heldBytes) + Clients.TakenBytes + Connections.TakenBytes;
 
-    /// <summary>The requests, responses and streams of all nodes.</summary>
+    /// <summary>The budget for the requests, responses and streams of all nodes.</summary>
     public MemoryBudget Clients { get; } = new(totalBytes / 4);
 
-    /// <summary>The clients' connections and their buffers.</summary>
+    /// <summary>The budget for the clients' connections and their buffers.</summary>
     public MemoryBudget Connections { get; } = new(totalBytes / 4);
 
-    /// <summary>How much of the log may be on its way to one follower. A follower that hangs leaves it in the send queue.</summary>
+    /// <summary>
+    /// How many bytes of log entries may be in flight to one follower. They stay in the send queue if the follower hangs.
+    /// </summary>
     public long AppendWindowBytes => totalBytes / 64;
 
     /// <summary>How much of the other members' messages may wait for a node's actors.</summary>
     public long ReceiveQueueBytes => totalBytes / 16;
 
-    /// <summary>How much of a node's large requests may be on their way through the log. Each is copied about five times.</summary>
+    /// <summary>
+    /// How many bytes of a node's large requests may be in flight through the log. Each request is copied about five times.
+    /// </summary>
     public long RequestWindowBytes => totalBytes / 32;
 
     public long LargestRequestBytes => totalBytes / 8;
 
-    /// <summary>The largest answer that a leader sends to a follower. Both hold several copies of it at once.</summary>
+    /// <summary>The largest response that a leader sends to a follower. Both hold several copies of it at once.</summary>
     public long ForwardedAnswerBytes => Math.Max(2 << 20, totalBytes / 32);
 
     /// <summary>How much a connection buffers in each direction.</summary>
@@ -50,7 +55,7 @@ internal sealed class HeapAccount(long totalBytes)
     public MemoryBudget CreateBudget(long clientMemoryBytes) => new(clientMemoryBytes, Clients) { Account = this };
 
     /// <summary>Records the memory of a node's store, cache and log, and adjusts the budgets to what is left.</summary>
-    /// <returns>How many nodes the process has, and how much the others hold.</returns>
+    /// <returns>The number of nodes in the process, and the bytes that the other nodes hold.</returns>
     public (int Nodes, long OthersBytes) Report(object node, long heldBytes)
     {
         lock (_gate)
@@ -75,7 +80,10 @@ internal sealed class HeapAccount(long totalBytes)
         SetLimit(Clients, freeBytes - Connections.TakenBytes);
     }
 
-    /// <summary>Idle streams and connections never return their memory. A limit below it would refuse all calls, even deletes.</summary>
+    /// <summary>
+    /// Sets a budget's limit, but does not lower it below current usage plus a margin. Idle streams and connections never release their
+    /// memory, so a lower limit would reject all calls, even deletes.
+    /// </summary>
     private void SetLimit(MemoryBudget budget, long limitBytes)
     {
         var minBytes = Math.Max(MinShareBytes, Math.Min(budget.LimitBytes, budget.TakenBytes + (MinShareBytes / 4)));

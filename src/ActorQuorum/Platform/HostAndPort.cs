@@ -35,7 +35,7 @@ internal readonly record struct HostAndPort(string Host, int Port)
     /// <summary>Whether the text is an address with a wildcard host.</summary>
     public static bool IsWildcard(string text) => TryParse(text) is { HasWildcard: true };
 
-    /// <summary>Whether a configured address fits an advertised one. A wildcard fits every host.</summary>
+    /// <summary>Whether a configured address matches an advertised one. A wildcard matches every host.</summary>
     public static bool Matches(string configured, string advertised) =>
         configured.Equals(advertised, StringComparison.OrdinalIgnoreCase)
         || (TryParse(configured) is { HasWildcard: true } wildcard && wildcard.Port == TryParse(advertised)?.Port);

@@ -3,16 +3,20 @@ using System.Runtime;
 namespace ActorQuorum.Platform;
 
 /// <summary>
-/// A part of the <see cref="HeapAccount"/>. Work takes memory from a budget before it allocates, and its owner returns it. Large answers
-/// may fill three quarters, and large requests seven eighths. The rest is kept for small requests, such as deletes, locks and health
-/// checks.
+/// A thread-safe limit on the memory used for clients, carved out of the process-wide <see cref="HeapAccount"/>. Code reserves bytes before
+/// it allocates and releases them afterwards, so that overload rejects requests instead of exhausting the heap. Budgets nest: a reservation
+/// also counts against the parent.
 /// </summary>
+/// <remarks>
+/// Large responses may fill three quarters of the limit, and large requests seven eighths. The rest is kept for small requests, such as
+/// deletes, locks and health checks.
+/// </remarks>
 internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 {
-    /// <summary>Answers up to this size are charged only to their connection, while they wait in its buffers.</summary>
+    /// <summary>Responses up to this size are charged only to their connection, while they wait in its buffers.</summary>
     public const int SmallBytes = 16 << 10;
 
-    /// <summary>The overhead of a call, excluding its request and its answer.</summary>
+    /// <summary>The overhead of a call, excluding its request and its response.</summary>
     public const int CallBytes = 8 << 10;
 
     /// <summary>The overhead of an open stream.</summary>
@@ -35,14 +39,14 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     /// <summary>A budget with no practical limit, for nodes without clients.</summary>
     public static MemoryBudget Unlimited { get; } = new(long.MaxValue / 2);
 
-    /// <summary>The current limit. It shrinks when the stores of the process leave less room.</summary>
+    /// <summary>The current limit. It shrinks as the stores of the process grow.</summary>
     public long LimitBytes
     {
         get => Math.Min(Volatile.Read(ref _limitBytes), parent is null ? long.MaxValue : parent.LimitBytes / Divisor);
         set => Volatile.Write(ref _limitBytes, value);
     }
 
-    /// <summary>The most that <see cref="TryTake(long)"/> can grant, even if nothing else is taken.</summary>
+    /// <summary>The most that <see cref="TryTake(long)"/> can grant, even if nothing else is reserved.</summary>
     public long MaxBytes => LimitBytes / AllEighths * AnswerEighths;
 
     /// <summary>The most that <see cref="TryTakeRequest"/> can grant.</summary>
@@ -50,15 +54,15 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 
     public long TakenBytes => Interlocked.Read(ref _takenBytes);
 
-    /// <summary>The account of the process, if this is the budget of a real node. Null in the simulator.</summary>
+    /// <summary>The process-wide heap budget, if this is the budget of a real node. Null in the simulator.</summary>
     public HeapAccount? Account { get; init; }
 
-    /// <summary>Shared by a budget and all its parts.</summary>
+    /// <summary>The reservations that are waiting for clients, shared by a budget and all its children.</summary>
     public ClientWaits Waits { get; } = parent?.Waits ?? new();
 
     /// <summary>
-    /// A view of this budget for partial results that are later copied into the final answer. Each part is charged twice its size, to
-    /// leave room for the copy.
+    /// A view of this budget for partial results that are later copied into the final response. Each part is charged twice its size, to
+    /// leave space for the copy.
     /// </summary>
     public MemoryBudget ForParts => field ??= new(long.MaxValue, this) { IsForParts = true };
 
@@ -70,23 +74,27 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     public static MemoryBudget Create(long clientMemoryBytes) => HeapAccount.Process.CreateBudget(clientMemoryBytes);
 
     /// <summary>
-    /// Counts a request or a peer message as garbage, which could otherwise grow as large as the key index. A message is copied up to
-    /// four times. Only two copies are counted, to keep collections rare: each one scans the whole index.
+    /// Counts a request or a peer message toward the next garbage collection, because such garbage could otherwise grow as large as the key
+    /// index. A message is copied up to four times, but only two copies are counted to keep collections rare, since each one scans the
+    /// whole index.
     /// </summary>
     public static void RecordMessage(int sizeBytes) => HeapAccount.Process.Clients.RecordArrays(sizeBytes, count: 2);
 
-    /// <summary>Returns a part of this budget, whose limit is a fraction of this one's.</summary>
+    /// <summary>Returns a child budget whose limit is this one's divided by <paramref name="divisor"/>.</summary>
     public MemoryBudget CreateShare(int divisor) => new(long.MaxValue, this) { Divisor = divisor };
 
     public bool IsPartOf(MemoryBudget budget) => this == budget || parent?.IsPartOf(budget) == true;
 
-    /// <summary>Takes memory. If there is not enough, stalled clients lose theirs.</summary>
+    /// <summary>Reserves memory, and reclaims it from stalled clients if necessary. Returns false if there is not enough.</summary>
     public bool TryTake(long sizeBytes) => TryTake(sizeBytes, sizeBytes > SmallBytes ? AnswerEighths : AllEighths, reclaims: true);
 
-    /// <summary>Takes memory that no reader can hold up. It is available even if unread answers have used their part.</summary>
+    /// <summary>
+    /// Reserves memory for a request, which a slow reader cannot hold up. It is available even if unread responses have used their whole
+    /// share.
+    /// </summary>
     public bool TryTakeRequest(long sizeBytes) => TryTake(sizeBytes, sizeBytes > SmallBytes ? RequestEighths : AllEighths, reclaims: true);
 
-    /// <summary>Takes memory that is not worth ending another client's call.</summary>
+    /// <summary>Reserves memory for optional work, without reclaiming any from other clients.</summary>
     public bool TryTakeSpare(long sizeBytes) => TryTake(sizeBytes, AnswerEighths, reclaims: false);
 
     public void Return(long sizeBytes)
@@ -95,12 +103,12 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
         parent?.Return(sizeBytes);
     }
 
-    /// <summary>Returns everything that was taken from this share. Its users must have ended.</summary>
+    /// <summary>Releases everything that was reserved from this budget. Its users must have terminated.</summary>
     public void ReturnAll() => Return(TakenBytes);
 
     public bool TryTakeAnswer(long sizeBytes) => sizeBytes <= SmallBytes || TryTake(IsForParts ? 2 * sizeBytes : sizeBytes);
 
-    /// <summary>Allocates the array for an answer that is already charged to the budget.</summary>
+    /// <summary>Allocates the array for a response that is already charged to the budget.</summary>
     /// <exception cref="OutOfMemoryException">The process has no memory left.</exception>
     public byte[] AllocateAnswer(int sizeBytes)
     {
@@ -108,7 +116,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
         return GC.AllocateUninitializedArray<byte>(sizeBytes);
     }
 
-    /// <summary>Like <see cref="AllocateAnswer"/>, but a whole answer can get an <see cref="AnswerBuffer"/>.</summary>
+    /// <summary>Like <see cref="AllocateAnswer"/>, but uses a pooled <see cref="AnswerBuffer"/> for a large, complete response.</summary>
     public Memory<byte> RentAnswer(int sizeBytes) =>
         !IsForParts && AnswerBuffer.Suits(sizeBytes) ? AnswerBuffer.Rent(sizeBytes, this) : AllocateAnswer(sizeBytes);
 

@@ -6,10 +6,12 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Platform;
 
-/// <summary>Finds this machine's addresses.</summary>
+/// <summary>
+/// Finds this machine's IP addresses: the one to listen on for a configured host name, and one to advertise in place of a wildcard.
+/// </summary>
 internal static class OwnAddress
 {
-    /// <summary>Twice as long as the name server of Kubernetes caches that a name does not exist.</summary>
+    /// <summary>Twice the time for which Kubernetes DNS caches that a name does not exist.</summary>
     public static readonly TimeSpan DefaultWait = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(500);
@@ -41,7 +43,9 @@ internal static class OwnAddress
         }
     }
 
-    /// <summary>Tries once. One of a name's addresses is enough, because those who dial it try them all. IPv4 comes first.</summary>
+    /// <summary>
+    /// Resolves a host once, preferring IPv4. Listening on one of a name's addresses is enough, because peers try them all.
+    /// </summary>
     /// <exception cref="SocketException">The name has no address of this machine.</exception>
     public static async Task<IPAddress> ResolveAsync(string host, CancellationToken cancellationToken)
     {

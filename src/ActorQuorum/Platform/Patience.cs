@@ -1,8 +1,8 @@
 namespace ActorQuorum.Platform;
 
 /// <summary>
-/// A time limit for a client. If the timer itself is late, then the server was paused or busy, and the client's bytes may be waiting
-/// unseen. The client then gets more time, because the server's own delay must not count against it.
+/// A timeout for a client that does not count the server's own delays. If the timer fires late, the server was paused or busy and the
+/// client's bytes may be waiting unread, so the timeout is extended, up to three times.
 /// </summary>
 internal sealed class Patience : IDisposable
 {
@@ -20,8 +20,9 @@ internal sealed class Patience : IDisposable
     private int _extensions;
     private volatile bool _hasExpired;
 
+    /// <summary>Starts the timeout.</summary>
     /// <param name="time">The clock.</param>
-    /// <param name="limit">The client's time.</param>
+    /// <param name="limit">The time that the client is allowed.</param>
     /// <param name="onExpired">Called on a timer's thread, possibly just after <see cref="Dispose"/>.</param>
     public Patience(TimeProvider time, TimeSpan limit, Action? onExpired = null)
     {
@@ -34,7 +35,7 @@ internal sealed class Patience : IDisposable
 
     public bool HasExpired => _hasExpired;
 
-    /// <summary>Gives the client its whole time again.</summary>
+    /// <summary>Restarts the full timeout.</summary>
     public void Restart()
     {
         lock (_gate)
@@ -53,7 +54,7 @@ internal sealed class Patience : IDisposable
         {
             var lateness = _time.GetElapsedTime(_startedAt) - _due;
 
-            // A restart has overtaken this call.
+            // This callback is stale, because Restart was called in the meantime.
             if (lateness < -s_maxLateness) return;
             if (lateness > s_maxLateness && _extensions++ < MaxExtensions)
             {

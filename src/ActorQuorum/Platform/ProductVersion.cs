@@ -2,6 +2,7 @@ using System.Reflection;
 
 namespace ActorQuorum.Platform;
 
+/// <summary>The version of this ActorQuorum release, read from the assembly.</summary>
 internal static class ProductVersion
 {
     /// <summary>The version without build metadata, for example 1.2.0.</summary>

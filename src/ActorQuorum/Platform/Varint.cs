@@ -3,13 +3,18 @@ using System.Runtime.CompilerServices;
 
 namespace ActorQuorum.Platform;
 
-/// <summary>A number of variable length, as in protobuf: seven bits in each byte, lowest first. The last byte has no high bit.</summary>
+/// <summary>
+/// Encodes and decodes protobuf varints: seven bits in each byte, least significant first, with the high bit set in all bytes but the last.
+/// </summary>
 internal static class Varint
 {
     public const int MaxBytes = 10;
 
     private const int More = 0x80;
 
+    /// <summary>
+    /// Returns the encoded size: the number of significant bits divided by 7 and rounded up, computed without a division.
+    /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int GetSize(ulong value) => ((BitOperations.Log2(value | 1) * 9) + 73) >> 6;
 
@@ -24,7 +29,7 @@ internal static class Varint
         return position + 1;
     }
 
-    /// <summary>Reads a number, and advances the position. Returns false if the number is cut off, or too long.</summary>
+    /// <summary>Reads a number, and advances the position. Returns false if the number is truncated or too long.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool TryRead(ReadOnlySpan<byte> bytes, ref int position, out ulong value)
     {

@@ -6,23 +6,28 @@ using ActorQuorum.Remoting.Sockets;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>Sends messages to the other members. Calls never block and never throw.</summary>
+/// <summary>
+/// A node's transport to the other members, as its actors see it: sends messages, and reports the state of the connections.
+/// <see cref="RemotePeers"/> implements it over Akka.Remote, and the simulator has its own implementation. Calls never block and never
+/// throw.
+/// </summary>
 internal interface IPeers
 {
     /// <summary>
-    /// Whether a message is arriving slowly, so that an overdue answer may still be on its way. Its sender is not known before its end.
+    /// Whether a large message is arriving slowly, in which case an overdue response may still be on its way. The sender is unknown until
+    /// the message is complete.
     /// </summary>
     bool IsReceivingSlowly => false;
 
-    /// <summary>Null without TLS.</summary>
+    /// <summary>The TLS state of the peer port. Null without TLS.</summary>
     PortTls? Tls => null;
 
     /// <summary>This node's <see cref="MessageHeader.Process"/>.</summary>
     ulong Process => 0;
 
     /// <summary>
-    /// Returns the XOR of the last two process ids that this node has seen in a member's messages. Returns zero if enough members may have
-    /// been running in between to form a quorum without this node.
+    /// Returns an ID for a member's latest restart: the XOR of the last two process IDs that this node has seen in its messages. Returns
+    /// zero if enough members may have been running between those processes to form a quorum without this node.
     /// </summary>
     ulong GetRestartId(MemberId member, Membership members) => 0;
 
@@ -34,7 +39,7 @@ internal interface IPeers
     /// <returns>False if the message definitely was not sent.</returns>
     bool Send(MemberId to, PeerMessage message);
 
-    /// <summary>Registers a member or changes its address. Messages from unknown members are refused.</summary>
+    /// <summary>Registers a member or changes its address. Messages from unknown members are rejected.</summary>
     void Connect(MemberId member, PeerAddress address);
 
     /// <summary>Unregisters a member, so that messages are no longer sent to it or accepted from it.</summary>
@@ -51,11 +56,12 @@ internal interface IPeers
     /// <summary>Whether a member takes automatic backups, according to its last message. Null if that is not known.</summary>
     bool? TakesBackups(MemberId member) => null;
 
-    /// <summary>The default is for peers without sockets, which have no queue.</summary>
+    /// <summary>Returns the size of the send queue to a member. Transports without sockets have no queue.</summary>
     PeerQueue MeasureQueue(MemberId member) => default;
 
     /// <summary>
-    /// Returns how long ago a member reported that it is in the middle of a message from this node, or null if that was not recently.
+    /// Returns how long ago a member confirmed that it is still receiving a large message from this node, or null if it has not done so
+    /// recently.
     /// </summary>
     TimeSpan? GetReceiptAge(MemberId member) => null;
 
@@ -69,13 +75,16 @@ internal sealed record FromPeer(MemberId From, PeerMessage Message) : IFromWire
     public int SizeBytes { get; init; }
 }
 
-/// <summary>A refused heartbeat or request for a vote. It shows that the sender's cluster expects a member at this address.</summary>
+/// <summary>
+/// A heartbeat or vote request that was rejected because its sender is not a member of this node's cluster. It shows that the sender's
+/// cluster expects a member at this address.
+/// </summary>
 internal sealed record FromStranger(MessageHeader Header, RaftMessage Message) : IFromWire
 {
     public int SizeBytes { get; init; }
 }
 
-/// <summary>The connection to a member was lost: unanswered messages may not have arrived.</summary>
+/// <summary>The connection to a member was lost, so messages that have no response yet may not have arrived.</summary>
 internal sealed record PeerLost(MemberId Peer);
 
 /// <summary>A node of this cluster that is not a known member sent a message.</summary>
@@ -83,6 +92,6 @@ internal sealed record PeerLost(MemberId Peer);
 /// <param name="Address">The node's advertised address.</param>
 internal sealed record UnknownPeerConnected(MemberId Peer, PeerAddress Address)
 {
-    /// <summary>The node's start time in Unix milliseconds. Only the constant election uses it; a Raft node sends zero.</summary>
+    /// <summary>The node's start time in Unix milliseconds. Only the broadcast election uses it; a Raft node sends zero.</summary>
     public long BirthMs { get; init; }
 }

@@ -9,7 +9,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>An Akka.Remote transport that connects nodes within one process, without ports. Each node has its own instance.</summary>
+/// <summary>
+/// An Akka.Remote transport that connects nodes within one process without opening ports, for <see cref="LocalCluster"/> and tests. Each
+/// node has its own instance. Like the socket transport, it supports the fast path of <see cref="PeerLanes"/>.
+/// </summary>
 #pragma warning disable CA1852 // A test derives from it.
 internal class InMemoryTransport : Akka.Remote.Transport.Transport
 {

@@ -7,13 +7,19 @@ using Akka.Actor;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>The entry point for messages from other nodes. Refuses all messages unless it is open.</summary>
+/// <summary>
+/// The Akka extension that decodes and validates every message from another node before an actor sees it. Messages arrive either from
+/// <see cref="PeerSerializer"/>, which Akka.Remote calls, or directly from the transport through the fast path (<see cref="PeerLanes"/>).
+/// All messages are rejected unless it is open.
+/// </summary>
 internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
 {
-    /// <summary>The headers that were decoded last. Each member repeats the same two.</summary>
+    /// <summary>A cache of recently decoded headers. Each member keeps sending the same two, with and without its address.</summary>
     private readonly KnownHeader?[] _headers = new KnownHeader[16];
 
-    /// <summary>The node's actors, by their path after the address. Other members may dial this node by any name.</summary>
+    /// <summary>
+    /// The node's receiving actors, by their path without the address, because other members may dial this node by any host name.
+    /// </summary>
     private volatile (byte[] Path, IActorRef Actor)[] _receivers = [];
 
     private uint _nextHeader;
@@ -38,10 +44,12 @@ internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
 
     public void Close() => _peers = null;
 
-    /// <summary>Decodes and checks a message.</summary>
-    /// <param name="kind">The manifest.</param>
+    /// <summary>Decodes and validates a message.</summary>
+    /// <param name="kind">The manifest, a two-letter code from <see cref="MessageEncoding.GetManifest"/>.</param>
     /// <param name="bytes">The header and the message.</param>
-    /// <param name="isBorrowed">Whether the bytes come from a lane, and so may change after this call.</param>
+    /// <param name="isBorrowed">
+    /// Whether the bytes are in the transport's buffer, and so must be copied if they are needed after this call.
+    /// </param>
     /// <returns>The message for the receiving actor, or else <see cref="FromStranger"/> or <see cref="RefusedMessage"/>.</returns>
     public object Receive(string kind, ReadOnlyMemory<byte> bytes, bool isBorrowed = false)
     {
@@ -52,6 +60,8 @@ internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
             try
             {
                 header = DecodeHeader(bytes, out var body);
+
+                // Only a leader sends AppendEntries, Heartbeat and SnapshotOffer.
                 if (peers.Accept(header, isFromLeader: kind is "AE" or "HB" or "SO"))
                 {
                     var traffic = peers.GetTraffic(header.From);
@@ -61,6 +71,7 @@ internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
                     return message is Greeting ? RefusedMessage.Instance : PeerRouting.ToActorMessage(header.From, message, bytes.Length);
                 }
 
+                // Pass on a foreign node's Heartbeat or RequestVote, which shows that its cluster expects a member here.
                 if (kind is "HB" or "RV" && peers.IsStranger(header) && MessageEncoding.Decode(kind, header, body) is Consensus(var claim))
                 {
                     Interlocked.Increment(ref _refused);
@@ -88,7 +99,7 @@ internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
 
     private IActorRef? FindReceiver(ReadOnlySpan<byte> path)
     {
-        // The other two slashes follow the scheme.
+        // Expect scheme://address/user/name, which has four slashes.
         if (path.Count((byte)'/') != 4) return null;
         foreach (var receiver in _receivers)
             if (path.EndsWith(receiver.Path))
@@ -110,7 +121,7 @@ internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
         return header;
     }
 
-    /// <summary>The bytes begin with their length, so they cannot be the start of another header.</summary>
+    /// <summary>A cached header. Its bytes begin with their length, so they cannot be a prefix of another header.</summary>
     private sealed record KnownHeader(byte[] Bytes, MessageHeader Header);
 
     private sealed class Provider : ExtensionIdProvider<InboundPeers>

@@ -5,6 +5,7 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Remoting;
 
+/// <summary>Why a message from another node was rejected. The names appear in log messages.</summary>
 internal enum RefusalKind
 {
     /// <summary>The message cannot be parsed or fails validation.</summary>
@@ -35,17 +36,20 @@ internal enum RefusalKind
     Full,
 }
 
-/// <summary>Why a message was refused, with an explanation for the log.</summary>
+/// <summary>Why a peer's message was rejected, with an explanation for the log.</summary>
 internal sealed record PeerRefusal(RefusalKind Reason, string Text);
 
-/// <summary>Decides which messages this node accepts.</summary>
+/// <summary>
+/// Validates the header of each message from another node: its cluster, sender, receiver, protocol version and feature level.
+/// <see cref="RemotePeers"/> rejects the messages that fail, and logs the explanation for the operator.
+/// </summary>
 internal static class PeerGate
 {
     private const string RejoinAdvice = "stop it, clear its data directory with `aq reset`, and start it with --join";
 
     private const int MaxLoggedCharacters = 500;
 
-    /// <summary>Returns the first reason to refuse a message, or null to accept it.</summary>
+    /// <summary>Returns the first reason to reject a message, or null to accept it.</summary>
     public static PeerRefusal? Validate(PeerOptions self, in MessageHeader header, bool isKnown) =>
         ValidateIdentity(self, header) ?? ValidateRelease(self, header) ?? (isKnown ? null : ValidateUnknown(self, header));
 

@@ -5,10 +5,13 @@ using ActorQuorum.Remoting.Sockets;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>This node's identity, the members that it knows, and the limits for their messages.</summary>
+/// <summary>
+/// The settings of <see cref="RemotePeers"/>: this node's identity, the members that it knows at startup, message limits, and callbacks
+/// that supply the node's current state for message headers.
+/// </summary>
 internal sealed record PeerOptions
 {
-    /// <summary>The id of the cluster. Messages from other clusters are refused.</summary>
+    /// <summary>The ID of the cluster. Messages from other clusters are rejected.</summary>
     public required ulong ClusterId { get; init; }
 
     public required MemberId Self { get; init; }
@@ -19,7 +22,7 @@ internal sealed record PeerOptions
     /// <summary>A random id for this process, which lets other members detect a restart.</summary>
     public ulong Process { get; init; } = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
 
-    /// <summary>This node's name and address. The start time is set only in the constant election.</summary>
+    /// <summary>This node's name and address. The start time is set only in the broadcast election.</summary>
     public required SenderContact Contact { get; init; }
 
     public IReadOnlyDictionary<MemberId, PeerAddress> Peers { get; init; } = new Dictionary<MemberId, PeerAddress>();
@@ -28,14 +31,15 @@ internal sealed record PeerOptions
     public IReadOnlyDictionary<string, string> DialAddresses { get; init; } = new Dictionary<string, string>();
 
     /// <summary>
-    /// Returns whether messages from unknown nodes of this cluster are currently accepted. Null means never. The constant election
-    /// always accepts them. A Raft node accepts them while it has no leader, because a new member may have become the leader.
+    /// Returns whether messages from unknown nodes of this cluster are currently accepted. Null means never. The broadcast election always
+    /// accepts them. A Raft node accepts them while it has no leader, because a new member may have become the leader.
     /// </summary>
     public Func<bool>? AcceptsUnknownPeers { get; init; }
 
     /// <summary>Returns the leader that this node follows, which can be a member that it does not know yet.</summary>
     public Func<MemberId> GetLeader { get; init; } = static () => MemberId.None;
 
+    /// <summary>Returns the committed membership that this node announces on incoming connections, or null.</summary>
     public Func<MemberNotice?> GetNotice { get; init; } = static () => null;
 
     /// <summary>The highest feature level that this node supports.</summary>
@@ -46,10 +50,15 @@ internal sealed record PeerOptions
     /// <summary>Returns this node's <see cref="MessageHeader.UsersEntry"/>.</summary>
     public Func<LogPosition> FindUsersEntry { get; init; } = static () => default;
 
-    /// <summary>Gets each message's <see cref="MessageHeader.UsersEntry"/> before the actors, and whether a leader sent it.</summary>
+    /// <summary>
+    /// Called for each accepted message, before the actors receive it, with its <see cref="MessageHeader.UsersEntry"/> and whether a leader
+    /// sent it.
+    /// </summary>
     public Action<LogPosition, bool>? HearMember { get; init; }
 
-    /// <summary>Returns the feature level that this node has applied. The constant election has no log, so its level never rises.</summary>
+    /// <summary>
+    /// Returns the feature level that this node has applied. The broadcast election has no log, so its level never rises.
+    /// </summary>
     public Func<int> ClusterLevel { get; init; } = static () => FeatureLevel.Initial;
 
     /// <summary>The maximum size of a message without its header (<c>limits.frame-size</c>).</summary>
@@ -62,7 +71,7 @@ internal sealed record PeerOptions
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>Whether this node takes part in the constant election.</summary>
+    /// <summary>Whether this node takes part in the broadcast election (<c>aq vote</c>) instead of Raft.</summary>
     public bool IsVoting => Contact.BirthMs > 0;
 
     /// <summary>The version of the protocol that this node sends now.</summary>

@@ -4,7 +4,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>Determines which actor on the receiving node handles a message.</summary>
+/// <summary>Determines which of the receiving node's three remotely addressable actors handles a peer message.</summary>
 internal static class PeerRouting
 {
     public const string Election = "election";
@@ -30,8 +30,9 @@ internal static class PeerRouting
         : new FromPeer(from, message) { SizeBytes = sizeBytes };
 
     /// <summary>
-    /// Whether a message must contain its sender's name and address, because the receiver may not know the sender. This is true for
-    /// ballots, and for messages that leaders, candidates and new members send repeatedly. Other messages omit both to save space.
+    /// Whether a message must contain its sender's name and address, because the receiver may not know the sender. This is true for the
+    /// messages of the broadcast election, and for those that leaders, candidates and new members send repeatedly. Other messages omit both
+    /// to save space.
     /// </summary>
     public static bool IncludesContact(PeerMessage message) =>
         message is Ballot or Greeting

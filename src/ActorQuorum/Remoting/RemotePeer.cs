@@ -7,7 +7,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>Another member and its connection state, which <see cref="RemotePeers"/> writes under a lock and reads lock-free.</summary>
+/// <summary>
+/// One other member as <see cref="RemotePeers"/> sees it: references to its actors, the cached message headers for it, and its connection
+/// state. The state is written under the owner's lock, and read without a lock.
+/// </summary>
 internal sealed class RemotePeer
 {
     private readonly RemoteReceiver _election;
@@ -47,7 +50,7 @@ internal sealed class RemotePeer
     /// <summary>Whether the member has this node's address. If so, it is an earlier run of this node or is misconfigured.</summary>
     public bool IsThisNode { get; }
 
-    /// <summary>Whether the peer connected as an unknown node, and the NodeActor has not added it yet.</summary>
+    /// <summary>Whether the peer connected as an unknown node, and has not been registered as a member yet.</summary>
     public bool IsUnknown { get; set; }
 
     public bool IsConnected
@@ -63,7 +66,7 @@ internal sealed class RemotePeer
         set => Volatile.Write(ref _process, value);
     }
 
-    /// <summary>The last two processes of the member that have sent a message. A lost connection does not clear them.</summary>
+    /// <summary>The IDs of the member's last two processes that have sent a message. A lost connection does not clear them.</summary>
     public (ulong Previous, ulong Latest) HeardProcesses { get; set; }
 
     /// <summary>The timestamp of the member's last message.</summary>
@@ -75,7 +78,10 @@ internal sealed class RemotePeer
     /// <summary>The timestamp at which the last connection was lost, or zero.</summary>
     public long LostAt { get; set; }
 
-    /// <summary>The level in the member's last message. Zero if no message has arrived since the connection was last lost.</summary>
+    /// <summary>
+    /// The highest feature level that the member supports, according to its last message. Zero if no message has arrived since the
+    /// connection was last lost.
+    /// </summary>
     public int SupportedLevel
     {
         get => _supportedLevel;

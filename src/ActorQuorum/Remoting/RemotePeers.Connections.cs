@@ -7,9 +7,8 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Remoting;
 
-/// <content>
-/// Tracks the connected members, and checks the senders of messages. Each member sends over the connection that it has opened.
-/// </content>
+// Validates the senders of incoming messages, tracks Akka.Remote's association events, and reconnects. Each member sends only over the
+// connection that it has opened, so only outbound connections count as connected.
 internal sealed partial class RemotePeers
 {
     /// <summary>
@@ -17,6 +16,7 @@ internal sealed partial class RemotePeers
     /// </summary>
     private static readonly TimeSpan s_reconnectPeriod = TimeSpan.FromSeconds(1);
 
+    /// <summary>Validates a message's header and records what it says about the sender. Returns false if the message is rejected.</summary>
     public bool Accept(in MessageHeader header, bool isFromLeader = false)
     {
         var peer = _peers.GetValueOrDefault(header.From);
@@ -39,14 +39,16 @@ internal sealed partial class RemotePeers
         return true;
     }
 
-    /// <summary>Whether the sender of a refused message has named itself, and is no member of this Raft cluster.</summary>
+    /// <summary>
+    /// Whether the sender of a rejected message has included its name and address, and is not a member of this Raft cluster.
+    /// </summary>
     public bool IsStranger(in MessageHeader header) =>
         !_options.IsVoting && header.Contact is not null && (header.ClusterId != _options.ClusterId || !_peers.ContainsKey(header.From));
 
-    /// <summary>Logs why a message was refused, at most once per sender and reason in each warning period.</summary>
+    /// <summary>Logs why a message was rejected, at most once per sender and reason in each warning period.</summary>
     public void LogRefusal(in MessageHeader header, PeerRefusal refusal)
     {
-        // A constant-election node gets a new id when it restarts. Peers may still use the old id, so do not log WrongReceiver.
+        // A node of the broadcast election gets a new ID when it restarts. Peers may still use the old ID, so do not log WrongReceiver.
         if (refusal.Reason == RefusalKind.NoContact || (refusal.Reason == RefusalKind.WrongReceiver && _options.IsVoting)) return;
         var periods = refusal.Reason == RefusalKind.Cluster ? LogThrottle.ForeignPeriods : 1;
 
@@ -56,7 +58,9 @@ internal sealed partial class RemotePeers
             _logger.LogWarning("Rejecting messages from another node ({Reason}): {Text}", refusal.Reason, refusal.Text);
     }
 
-    /// <summary>Explains why a member that reaches this node cannot be reached in return.</summary>
+    /// <summary>
+    /// Warns if a member that reaches this node, but cannot be reached in return, reports a different address than the one being dialled.
+    /// </summary>
     private void CompareAddresses(RemotePeer peer, SenderContact contact)
     {
         var (reported, dialled) = (new HostAndPort(contact.Host, contact.Port).ToString(), Format(peer.Address));
@@ -95,7 +99,7 @@ internal sealed partial class RemotePeers
     }
 
     /// <summary>
-    /// Reports a member's restart as a lost connection, because the previous process may have left messages unanswered.
+    /// Reports a member's restart as a lost connection, because its previous process may not have responded to all messages.
     /// </summary>
     private void OnProcessChanged(RemotePeer peer, ulong process)
     {
@@ -167,7 +171,10 @@ internal sealed partial class RemotePeers
         (peer.LoggedAsConnected, peer.LoggedDetail) = (false, reason);
     }
 
-    /// <summary>Greets the disconnected members and returns whether there were any. Unknown peers must reconnect on their own.</summary>
+    /// <summary>
+    /// Sends a <see cref="Greeting"/> to each disconnected member, which makes Akka.Remote reconnect, and returns whether there were any.
+    /// Unknown peers must reconnect on their own.
+    /// </summary>
     private bool GreetDisconnected()
     {
         var isAnyDisconnected = false;

@@ -12,12 +12,19 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Remoting;
 
-/// <summary>Communicates with the other members over Akka.Remote. This class is thread-safe.</summary>
+/// <summary>
+/// The production implementation of <see cref="IPeers"/>: exchanges messages with the other members over Akka.Remote. It keeps a
+/// <see cref="RemotePeer"/> for each member, reconnects to disconnected members, validates the senders of incoming messages, and notifies
+/// the NodeActor of lost connections. This class is thread-safe.
+/// </summary>
 internal sealed partial class RemotePeers : IPeers
 {
     private static readonly TimeSpan s_closeDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>After a pause of this process, old messages and lost connections are reported together, in any order.</summary>
+    /// <summary>
+    /// A tolerance for comparing timestamps. After this process has been paused, old messages and lost connections are reported together,
+    /// in any order.
+    /// </summary>
     private static readonly TimeSpan s_reorderingMargin = TimeSpan.FromMilliseconds(250);
 
     private readonly ConcurrentDictionary<MemberId, RemotePeer> _peers = new();
@@ -35,7 +42,7 @@ internal sealed partial class RemotePeers : IPeers
     private volatile bool _isStarted;
     private volatile bool _isStopped;
 
-    /// <summary>Prepares the connections. Received messages are refused until <see cref="Start"/>.</summary>
+    /// <summary>Prepares the connections. Received messages are rejected until <see cref="Start"/>.</summary>
     public RemotePeers(ActorSystem system, PeerOptions options, ILogger logger)
     {
         (_system, _options, _logger) = ((ExtendedActorSystem)system, options, logger);
@@ -48,7 +55,8 @@ internal sealed partial class RemotePeers : IPeers
         admission.GetNotice = options.GetNotice;
         admission.GetLeaderHost = () => _peers.GetValueOrDefault(options.GetLeader())?.Address.Host;
 
-        // A node without peers must hear another cluster that counts it as a member, and has no member that a caller could pose as.
+        // A node without peers admits unknown hosts: it must notice another cluster that counts it as a member, and it has no member that a
+        // caller could impersonate.
         admission.AdmitsUnknownHosts = () => !_isStarted || !members.Any() || options.AcceptsUnknownPeers?.Invoke() == true;
 
         // Subscribe now: Akka reports a new connection only once, and the node's actors may open one before Start is called.
@@ -73,8 +81,8 @@ internal sealed partial class RemotePeers : IPeers
     }
 
     /// <summary>
-    /// Refuses all messages from now on, in both directions. When the system terminates, Akka.Remote still writes the earlier ones, for at
-    /// most <c>akka.remote.flush-wait-on-shutdown</c>. A peer that is slow to read them can lose them.
+    /// Stops sending and accepting messages. When the system terminates, Akka.Remote still writes the earlier ones, for at most
+    /// <c>akka.remote.flush-wait-on-shutdown</c>, so a peer that is slow to read can lose them.
     /// </summary>
     public void Stop()
     {

@@ -6,8 +6,9 @@ using ActorQuorum.Platform.Metrics;
 namespace ActorQuorum.Replicas;
 
 /// <summary>
-/// The counters of a node. Only the owning actor writes a counter, so counting needs no lock. Readers may see a slightly stale value.
-/// A <see cref="DurationTally"/> always counts. Other histograms record only while metrics are collected.
+/// The counters and histograms of a node, which <see cref="RaftInstruments"/> publishes as metrics. Unless noted, each counter is written
+/// only by the actor that owns it, so counting needs no lock, and readers may see a slightly stale value. A <see cref="DurationTally"/>
+/// always records, whereas the other histograms record only while metrics are collected.
 /// </summary>
 internal sealed class ActorTally
 {
@@ -29,10 +30,10 @@ internal sealed class ActorTally
 
     public long Leases { get; set; }
 
-    /// <summary>The number of keep-alives that this node answered as the leader.</summary>
+    /// <summary>The number of keep-alives that this node served as the leader.</summary>
     public long KeepAlives { get; set; }
 
-    /// <summary>The number of writes that this node delayed or refused as the leader, because upkeep was behind.</summary>
+    /// <summary>The number of writes that this node delayed or rejected as the leader, because background maintenance was behind.</summary>
     public long SlowedWrites { get; set; }
 
     /// <summary>The number of leases that this node expired as the leader.</summary>
@@ -70,7 +71,7 @@ internal sealed class ActorTally
     /// <summary>The number of entries written with one flush.</summary>
     public Histogram<long>? BatchEntries { get; set; }
 
-    /// <summary>The time from a heartbeat to its answer.</summary>
+    /// <summary>The time from a heartbeat to its response.</summary>
     public Histogram<double>? RoundTripSeconds { get; set; }
 
     public IEnumerable<PeerTally> Peers => _peers.Values.OrderBy(peer => peer.Id);

@@ -4,8 +4,8 @@ using ActorQuorum.Platform;
 namespace ActorQuorum.Replicas;
 
 /// <summary>
-/// Combines the stored and the configured addresses of members into addresses that can be dialled. Both may contain wildcards such as
-/// 0.0.0.0, which only say where a node listens (docs/reference/configuration.md).
+/// Derives the dialable addresses of members from those stored in the Raft log and those in the configuration. Both may contain wildcards
+/// such as 0.0.0.0, which say only where a node listens, and are replaced by a real host. See docs/reference/configuration.md.
 /// </summary>
 /// <param name="self">This node, as configured.</param>
 /// <param name="configured">The members in the configuration, or those that this node found when it joined.</param>
@@ -35,7 +35,7 @@ internal sealed class AdvertisedAddresses(MemberInfo self, IReadOnlyList<MemberI
         return member with { PeerAddress = peer, ClientAddress = GetClientAddress(member.ClientAddress, peer) };
     }
 
-    /// <summary>Converts a member from the log. The configuration supplies what is missing there, or is a wildcard.</summary>
+    /// <summary>Converts a member from the log. The configuration supplies any value that is missing there or is a wildcard.</summary>
     public MemberInfo Of(ClusterMember member)
     {
         var (stored, file) = (member.Contact, configured.FirstOrDefault(other => other.Id == member.Id));
@@ -50,7 +50,7 @@ internal sealed class AdvertisedAddresses(MemberInfo self, IReadOnlyList<MemberI
     private static string Choose(string stored, string configured) =>
         stored.Length == 0 || (HostAndPort.IsWildcard(stored) && configured.Length > 0) ? configured : stored;
 
-    /// <summary>Dialling a wildcard reaches this machine, so loopback is the address that it stands for.</summary>
+    /// <summary>Replaces a wildcard with loopback, because dialling a wildcard reaches this machine.</summary>
     private static string OrLoopback(string address) =>
         HostAndPort.TryParse(address) is { HasWildcard: true } wildcard ? wildcard.OrLoopback().ToString() : address;
 
@@ -61,7 +61,7 @@ internal sealed class AdvertisedAddresses(MemberInfo self, IReadOnlyList<MemberI
     {
         (not { HasWildcard: true }, _) => client,
 
-        // :: also accepts IPv4 connections, but 0.0.0.0 does not accept IPv6.
+        // A listener on :: also accepts IPv4 connections, but one on 0.0.0.0 does not accept IPv6.
         ({ } wildcard, { } host) when wildcard.HasIPv6 || !host.HasIPv6 => (wildcard with { Host = host.Host }).ToString(),
         (_, { HasLoopback: true }) => OrLoopback(client),
         _ => "",

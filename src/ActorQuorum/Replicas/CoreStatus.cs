@@ -3,13 +3,17 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Replicas;
 
-/// <summary>An immutable copy of the Raft core's state, published for the rest of the node.</summary>
+/// <summary>
+/// An immutable copy of the Raft core's state. The ElectionActor, which owns the core, publishes it in <see cref="ReplicaView.Core"/> for
+/// other actors and threads.
+/// </summary>
 internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long LastIndex, long CommitIndex, bool CanVote)
 {
     public static CoreStatus Initial { get; } = new(Role.Follower, 0, MemberId.None, 0, 0, CanVote: false);
 
     public MemberTrouble Trouble { get; init; }
 
+    /// <summary>Whether this follower's forwarded reads can count as its confirmation of the leader for ReadIndex.</summary>
     public bool CanWitness { get; init; }
 
     public long LastTerm { get; init; }
@@ -17,7 +21,10 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
     /// <inheritdoc cref="RaftCore.ProvenFounding"/>
     public ulong Founding { get; init; }
 
-    /// <summary>Returns this status if it is still right. Half of the turns change nothing in it.</summary>
+    /// <summary>
+    /// Returns a copy of the core's current state, or this instance if nothing has changed, which is the case after about half of the
+    /// mailbox batches.
+    /// </summary>
     public CoreStatus Update(RaftCore core) =>
         LastIndex == core.Log.LastIndex && CommitIndex == core.CommitIndex && LastTerm == core.Log.LastTerm
         && Role == core.Role && Term == core.Term && Leader == core.Leader

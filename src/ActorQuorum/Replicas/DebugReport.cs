@@ -2,6 +2,10 @@ using ActorQuorum.Remoting.Sockets;
 
 namespace ActorQuorum.Replicas;
 
+/// <summary>
+/// A dump of a node's internal state for diagnostics: its Raft state, replication progress, connections and queue lengths.
+/// <see cref="RaftActors.Inspect"/> collects it from the actors.
+/// </summary>
 internal sealed record DebugReport
 {
     /// <summary>The node's status, captured at the same moment as the other Raft state in this record.</summary>

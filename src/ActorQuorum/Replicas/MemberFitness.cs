@@ -2,10 +2,16 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Replicas;
 
-/// <summary>Tells from a node's connections and the reported problems which members can do their job. Any thread can use it.</summary>
+/// <summary>
+/// Judges the health of members from this node's connections and the problems that the members have reported. Background tasks use it to
+/// choose a successor for the leader, and to decide whether the cluster can do without an unhealthy member. Any thread can use it.
+/// </summary>
 internal static class MemberFitness
 {
-    /// <summary>A connection alone proves nothing, because the other side may refuse each message.</summary>
+    /// <summary>
+    /// Whether a member is this node, or is connected and has sent a message. A connection alone proves nothing, because the other side may
+    /// reject every message.
+    /// </summary>
     public static bool Reaches(this Replica node, MemberId member) =>
         member == node.Self || (node.Peers.GetConnectionStatus(member).IsConnected && node.GetSupportedLevel(member) is not null);
 
@@ -24,24 +30,27 @@ internal static class MemberFitness
     public static bool HasFitQuorumWithout(this Replica node, MemberId member) =>
         node.GetVoters().Count(voter => voter != member && node.IsFit(voter)) >= node.GetQuorumSize();
 
-    /// <summary>Whether a majority is reachable, and another voter is ready and current. Its disk may be full or slow.</summary>
+    /// <summary>Whether a majority is reachable, and another voter is ready and up to date, even if its disk is full or slow.</summary>
     public static bool CanOthersServe(this Replica node) =>
         node.GetVoters().Count(node.Reaches) >= node.GetQuorumSize()
         && node.GetVoters().Any(voter => voter != node.Self && node.Reaches(voter)
             && !node.View.Problems.KindsOf(voter).Any(kind => kind.MakesStale() || kind.GetSeverity() == Severity.NotReady));
 
-    /// <summary>Returns the text for callers if this member has no room for new entries, and the cluster goes on without it.</summary>
+    /// <summary>
+    /// Returns the error text for callers if this member has no disk space for new entries and the cluster continues without it. Otherwise
+    /// null.
+    /// </summary>
     public static string? ExplainWhyStuck(this Replica node) =>
         node.IsFullAndSpare(node.Self) && node.View.Problems.Find(ProblemKind.CannotCatchUp) is { } problem
             ? $"{problem.Description} Use another member, or free some space on {node.Name}"
             : null;
 
-    /// <summary>Whether a member's disk is full, and the cluster goes on without it. It then counts as down.</summary>
+    /// <summary>Whether a member's disk is full and the cluster can continue without it, in which case it counts as down.</summary>
     public static bool IsFullAndSpare(this Replica node, MemberId member)
     {
         if (member == node.Self && node.View.DiskSpace == DiskSpace.Enough) return false;
 
-        // A member's own garbage is soon freed if the writers pause. So that counts only once the member has withdrawn.
+        // A disk that is full of the member's own garbage is soon freed if writes pause, so that counts only once the member is drained.
         var kinds = node.View.Problems.KindsOf(member);
         var isFull = (member == node.Self && node.Disk is { IsShared: true })
             || (kinds.Contains(ProblemKind.DiskFull) && kinds.Contains(ProblemKind.Withdrawn));

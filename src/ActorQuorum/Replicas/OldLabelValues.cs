@@ -1,8 +1,8 @@
 namespace ActorQuorum.Replicas;
 
 /// <summary>
-/// The two label values that the first release spelled differently. A node reports only one spelling, because both together would
-/// double every sum.
+/// Chooses the spelling of the two metric label values that the first release spelled differently, so that existing dashboards can keep the
+/// old ones. A node reports only one spelling, because both together would double every sum.
 /// </summary>
 internal static class OldLabelValues
 {

@@ -2,6 +2,10 @@ using System.Diagnostics.Metrics;
 
 namespace ActorQuorum.Replicas;
 
+/// <summary>
+/// A node's metrics for one other member: messages sent and dropped, lost connections, and the heartbeat round-trip time. Owned by
+/// <see cref="ActorTally"/>.
+/// </summary>
 internal sealed class PeerTally(MemberId id, string name)
 {
     private static readonly TimeSpan s_maxRise = TimeSpan.FromMicroseconds(20);
@@ -20,7 +24,10 @@ internal sealed class PeerTally(MemberId id, string name)
     /// <summary>The number of messages that could not be sent.</summary>
     public long Dropped => Interlocked.Read(ref _dropped);
 
-    /// <summary>The shortest recent round trip. It rises slowly, so that a busy member does not count as a distant one.</summary>
+    /// <summary>
+    /// An estimate of the network round-trip time: the shortest recent sample. It rises only slowly, so that a busy member does not count
+    /// as a distant one.
+    /// </summary>
     public TimeSpan? Distance { get; private set; }
 
     public long ConnectionsLost { get; set; }

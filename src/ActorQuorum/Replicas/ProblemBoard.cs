@@ -3,14 +3,16 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Replicas;
 
+/// <summary>A condition that a node reports to its operator, such as a nearly full disk.</summary>
 /// <param name="Kind">The kind of problem.</param>
 /// <param name="Description">A sentence that names the member and the problem.</param>
 /// <param name="Remedy">Advice for the operator, as a sentence.</param>
 internal sealed record NodeProblem(ProblemKind Kind, string Description, string Remedy);
 
 /// <summary>
-/// The current problems of a node, and those that other members have reported. The code that finds a problem sets and clears it, and
-/// this class logs both. Any thread can use it, and a call that changes nothing takes no lock.
+/// The registry of a node's current *problems*: named conditions that it reports to its operator through its status, metrics and health
+/// probes. It also holds the problems that other members have reported. The code that detects a problem sets and clears it, and this class
+/// logs both events. It is thread-safe, and a call that changes nothing takes no lock.
 /// </summary>
 internal sealed class ProblemBoard(MemberInfo self, ILogger? logger)
 {
@@ -25,10 +27,10 @@ internal sealed class ProblemBoard(MemberInfo self, ILogger? logger)
     /// <inheritdoc cref="NodeStatus.Problems"/>
     public IReadOnlyList<MemberProblem> Published => _published;
 
-    /// <summary>The first of the node's own problems that makes it unfit to serve.</summary>
+    /// <summary>The first of the node's own problems that makes it unhealthy, so that it should be drained, or null.</summary>
     public NodeProblem? Unfitness { get; private set; }
 
-    /// <summary>Rises when a problem of the node itself begins or ends.</summary>
+    /// <summary>A counter that increases whenever one of the node's own problems begins or ends.</summary>
     public int Changes { get; private set; }
 
     public NodeProblem? Find(ProblemKind kind) => _own.GetValueOrDefault(kind);
@@ -39,7 +41,7 @@ internal sealed class ProblemBoard(MemberInfo self, ILogger? logger)
         if (earlier == problem) return;
         lock (_gate) Publish(_own.SetItem(problem.Kind, problem));
 
-        // A description can have numbers that change all the time.
+        // Log again only if the remedy has changed, because a description can contain numbers that change constantly.
         if (earlier?.Remedy == problem.Remedy) return;
         logger?.Log(GetLevel(problem.Kind), "{Problem} {Remedy} ({Kind})", problem.Description, problem.Remedy, problem.Kind.ToName());
     }
@@ -58,7 +60,7 @@ internal sealed class ProblemBoard(MemberInfo self, ILogger? logger)
         logger?.LogInformation("The problem {Kind} of {Node} is resolved", kind.ToName(), self.Name);
     }
 
-    /// <summary>Returns the kinds of problem that this node or another member has itself.</summary>
+    /// <summary>Returns the kinds of a member's own problems, excluding those about the cluster as a whole.</summary>
     public IEnumerable<ProblemKind> KindsOf(MemberId member) => _published.Count == 0
         ? []
         : _published.Where(problem => problem.Member == member).Select(ProblemKinds.GetKind).Where(kind => !kind.IsAboutCluster());

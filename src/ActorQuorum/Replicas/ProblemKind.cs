@@ -2,10 +2,13 @@ using System.Text.Json;
 
 namespace ActorQuorum.Replicas;
 
-/// <summary>The problems that a running node can have. The names are published, so they never change.</summary>
+/// <summary>
+/// The problems that a running node can report to its operator (see <see cref="ProblemBoard"/>). The names are published in kebab case, so
+/// they must never change.
+/// </summary>
 internal enum ProblemKind
 {
-    /// <summary>No member can supply a damaged value.</summary>
+    /// <summary>No member can supply an intact copy of a corrupt value.</summary>
     LostValues = 1,
 
     /// <summary>The node is behind, and cannot install the leader's snapshot.</summary>
@@ -20,10 +23,10 @@ internal enum ProblemKind
     /// <summary>An index file cannot be read.</summary>
     DamagedIndex = 6,
 
-    /// <summary>The disk has no room for a snapshot or a merge.</summary>
+    /// <summary>The disk has no free space for a snapshot or a merge (LSM compaction).</summary>
     UpkeepBlocked = 7,
 
-    /// <summary>Merging or writing the index is behind, so writers are slowed.</summary>
+    /// <summary>Merging or flushing the key index is behind, so writes are throttled.</summary>
     IndexBacklog = 8,
 
     /// <summary>Less than <c>storage.reserve</c> is free.</summary>
@@ -41,7 +44,7 @@ internal enum ProblemKind
     /// <summary>The node's state differs from that of other members, so it serves no clients.</summary>
     StateDiffers = 15,
 
-    /// <summary>The node is unfit, and sends its clients to the other members.</summary>
+    /// <summary>The node is unhealthy and has been drained: it sends its clients to the other members.</summary>
     Withdrawn = 16,
 
     /// <summary>The node was removed, or a majority ignores it.</summary>
@@ -53,20 +56,20 @@ internal enum ProblemKind
     /// <summary>Less than 512 MiB of disk space is free.</summary>
     SmallDisk = 19,
 
-    /// <summary>The node replays its log, or catches up for the first time since its start.</summary>
+    /// <summary>The node is replaying its log, or catching up for the first time since it started.</summary>
     Starting = 20,
 
     StoreNearMemoryQuota = 21,
 
     StoreNearDiskQuota = 22,
 
-    /// <summary>The node leads, and connected followers lack entries that were committed long ago.</summary>
+    /// <summary>The node is the leader, and connected followers lack entries that were committed long ago.</summary>
     FollowersBehind = 23,
 
     /// <summary>The node has not applied entries that were committed long ago.</summary>
     ApplyingBehind = 24,
 
-    /// <summary>Each write to the log takes half a second, or the disk has held up the node's clients as the leader.</summary>
+    /// <summary>Each write to the log takes half a second, or the disk has delayed clients while the node was the leader.</summary>
     SlowDisk = 25,
 
     /// <summary>The last automatic backup has failed, or the newest one is too old.</summary>
@@ -75,7 +78,7 @@ internal enum ProblemKind
     /// <summary>No member takes automatic backups any more, although one did.</summary>
     BackupsEnded = 27,
 
-    /// <summary>The cluster has started empty, beside backups of its earlier data.</summary>
+    /// <summary>The cluster started empty, although the backup directory has backups of its earlier data.</summary>
     BackupsOfOtherData = 28,
 
     /// <summary>The process may open fewer than 1,024 descriptors.</summary>
@@ -84,19 +87,19 @@ internal enum ProblemKind
     /// <summary>Another cluster counts the node as its member.</summary>
     OtherCluster = 30,
 
-    /// <summary>A former member was restored or recovered too, and serves a cluster of its own.</summary>
+    /// <summary>A former member was also restored or recovered, and now forms a separate cluster.</summary>
     RecoveredTwice = 31,
 
     /// <summary>The data directory is a copy, and the node has not caught up with a leader yet.</summary>
     CopiedDirectory = 32,
 
-    /// <summary>The cluster refuses puts. The probes have the NOSPACE alarm for this, so it fails none of them.</summary>
+    /// <summary>The cluster rejects puts. It fails no health probe itself, because the probes check the NOSPACE alarm.</summary>
     NoSpace = 40,
 
-    /// <summary>The node leads, and refuses events and snapshots to leave room for leases and locks.</summary>
+    /// <summary>The node is the leader, and rejects Akka.Persistence events and snapshots to leave space for leases and locks.</summary>
     JournalFull = 41,
 
-    /// <summary>The alarm CORRUPT makes the cluster refuse requests.</summary>
+    /// <summary>The CORRUPT alarm makes the cluster reject requests.</summary>
     Corrupt = 42,
 
     /// <summary>The node has had no leader for five seconds, and reaches no majority that can vote.</summary>
@@ -117,26 +120,26 @@ internal enum ProblemKind
     /// <summary>Another member's clock is more than a second ahead of this node's.</summary>
     ClocksDiffer = 55,
 
-    /// <summary>A handler has given another outcome than on the leader.</summary>
+    /// <summary>A processor (a user-defined command handler) has produced a different outcome than on the leader.</summary>
     ProcessorDiffers = 60,
 
-    /// <summary>A handler has exceeded its time, and is still running.</summary>
+    /// <summary>A processor has exceeded its time limit, and is still running.</summary>
     ProcessorHangs = 61,
 
-    /// <summary>The node has left out a call of a handler, because an earlier process ended in it.</summary>
+    /// <summary>The node has skipped a call of a processor, because an earlier process crashed during that call.</summary>
     ProcessorCrashed = 62,
 
-    /// <summary>A handler seems to have changed before feature level 11, while every member still executes the commands.</summary>
+    /// <summary>A processor seems to have changed below feature level 11, at which every member still executes its commands.</summary>
     ProcessorChanged = 63,
 
     /// <summary>A loaded certificate has expired, or is in the last fifth of its lifetime and expires within 14 days.</summary>
     CertificateExpiring = 70,
 
-    /// <summary>The files for TLS cannot be loaded again, or would fail the next start.</summary>
+    /// <summary>The TLS files cannot be reloaded, or would make the next start fail.</summary>
     TlsFilesUnusable = 71,
 }
 
-/// <summary>Which probes of a node fail while it has a problem.</summary>
+/// <summary>Which health probes of a node fail while it has a problem.</summary>
 internal enum Severity
 {
     /// <summary>The problem itself fails no probe.</summary>
@@ -157,7 +160,7 @@ internal static class ProblemKinds
     /// <summary>Returns the <see cref="MemberProblem.Kind"/>, such as <c>lost-values</c>.</summary>
     public static string ToName(this ProblemKind kind) => JsonNamingPolicy.KebabCaseLower.ConvertName(kind.ToString());
 
-    /// <summary>Returns zero for a kind of a later release.</summary>
+    /// <summary>Parses a problem's kind. Returns zero for a kind that only a later release knows.</summary>
     public static ProblemKind GetKind(this MemberProblem problem) => s_byName.GetValueOrDefault(problem.Kind);
 
     public static bool Is(this MemberProblem problem, ProblemKind kind) => problem.GetKind() == kind;
@@ -171,7 +174,7 @@ internal static class ProblemKinds
         _ => Severity.Warning,
     };
 
-    /// <summary>Whether a member with this problem withdraws, if the others can serve without it.</summary>
+    /// <summary>Whether a member with this problem is unhealthy, and is drained if the others can serve without it.</summary>
     public static bool MakesUnfit(this ProblemKind kind) =>
         kind is ProblemKind.DiskFull or ProblemKind.DiskHung or ProblemKind.SlowDisk or ProblemKind.UpkeepBlocked
             or ProblemKind.CannotCatchUp or ProblemKind.ApplyingBehind or ProblemKind.DamagedIndex or ProblemKind.StateDiffers
@@ -186,11 +189,11 @@ internal static class ProblemKinds
         kind is ProblemKind.NoQuorum or ProblemKind.NoLeader or ProblemKind.MemberUnreachable or ProblemKind.NoSpareVoter
             or ProblemKind.UpgradeUnfinished or ProblemKind.ClocksDiffer or ProblemKind.Corrupt;
 
-    /// <summary>Whether the problem only advises a better machine. It does not degrade the health check of a program.</summary>
+    /// <summary>Whether the problem only recommends a better machine. It does not degrade the application's health check.</summary>
     public static bool IsAdvice(this ProblemKind kind) =>
         kind is ProblemKind.SlowFlushes or ProblemKind.SmallDisk or ProblemKind.FewDescriptors;
 
-    /// <summary>Whether the cluster refuses puts although it has a leader.</summary>
+    /// <summary>Whether the cluster rejects puts although it has a leader.</summary>
     public static bool RefusesWrites(this ProblemKind kind) => kind is ProblemKind.NoSpace or ProblemKind.Corrupt;
 
     /// <summary>Returns the problems of the node itself, without those of its cluster.</summary>

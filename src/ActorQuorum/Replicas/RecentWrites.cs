@@ -1,15 +1,15 @@
 namespace ActorQuorum.Replicas;
 
 /// <summary>
-/// Remembers the slow writes to the log. An idle disk cannot show that it has recovered, so they are forgotten after a while. Any thread
-/// can use this class.
+/// Detects a slow disk from the durations of recent writes to the log. Slow writes are forgotten after 15 seconds, because an idle disk
+/// cannot show that it has recovered. Thread-safe.
 /// </summary>
 internal sealed class RecentWrites
 {
-    /// <summary>A larger write can take long on a healthy disk.</summary>
+    /// <summary>Larger writes do not count as slow, because they can take long on a healthy disk.</summary>
     private const int MaxBytes = 1 << 20;
 
-    /// <summary>Fewer can be pauses of the process.</summary>
+    /// <summary>The number of consecutive slow writes required. Fewer could be caused by pauses of the process.</summary>
     private const int MinInRow = 3;
 
     private static readonly TimeSpan s_lateTime = TimeSpan.FromMilliseconds(200);
@@ -31,13 +31,13 @@ internal sealed class RecentWrites
         }
     }
 
-    /// <summary>Whether a write has taken 200 ms.</summary>
+    /// <summary>Whether a recent write took at least 200 ms.</summary>
     public bool HasLateOne(TimeSpan now)
     {
         lock (_gate) return now - _lateAt < s_memory;
     }
 
-    /// <summary>Whether several writes in a row have each taken half a second.</summary>
+    /// <summary>Whether several consecutive writes recently took at least half a second each.</summary>
     public bool AreSlow(TimeSpan now)
     {
         lock (_gate) return now - _slowAt < s_memory;

@@ -13,7 +13,11 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Replicas;
 
-/// <summary>This member's part of the Raft group, shared by its actors and duties. Production and the simulator create it.</summary>
+/// <summary>
+/// Everything that the actors and background tasks of one Raft member share: its settings and identity, storage, state machine, peer
+/// connections, published status (<see cref="View"/>), metrics and loggers. <see cref="RaftInstance"/> creates it in production, and the
+/// simulator creates it with simulated parts.
+/// </summary>
 internal sealed class Replica(
     NodeOptions options, ClusterIdentity identity, LiveStorage storage, KeyValueStore store, IPeers peers, Func<string, ILogger> getLogger)
 {
@@ -47,18 +51,23 @@ internal sealed class Replica(
     /// <summary>Whether the node serves no clients, because its state differs from that of other members.</summary>
     public bool IsDivergent => Revisions.IsInDoubt || View.IsStateWrong;
 
-    /// <summary>Whether this node compares revisions, but its leader's release does not.</summary>
+    /// <summary>
+    /// Whether this node's release compares revisions with other members (<see cref="RevisionCheck"/>), but its leader's release does not.
+    /// </summary>
     public bool HasOlderLeader =>
         store.Commands.SupportedLevel >= FeatureLevel.Outcomes && GetSupportedLevel(View.Core.Leader) < FeatureLevel.Outcomes;
 
-    /// <summary>Whether even a snapshot of the last applied entry would help.</summary>
+    /// <summary>
+    /// Whether the state is corrupt or diverged, so that the node needs a snapshot even if that contains no newer entries.
+    /// </summary>
     public bool IsStateUnusable => IsIndexDamaged || View.NeedsOtherState;
 
+    /// <summary>A random number chosen at each start, which seeds the Raft core and identifies this node's write session.</summary>
     public ulong Seed { get; init; }
 
     /// <summary>
-    /// A random start for the numbers of requests, so that a late answer to an earlier process matches no new request. The highest bits
-    /// are zero, so that later numbers stay within the wire format's limit.
+    /// The random first request ID, so that a late response to an earlier process matches no new request. The highest bits are zero, so
+    /// that later IDs stay within the wire format's limit.
     /// </summary>
     public long FirstNumber => (long)(Seed >> 4);
 
@@ -72,13 +81,15 @@ internal sealed class Replica(
 
     public long LogMemoryBytes => options.Storage == StorageKind.Disk ? options.Log.LogMemoryBytes : long.MaxValue;
 
-    /// <summary>The last index of the replay. It falls if a leader replaces the end of the recovered log.</summary>
+    /// <summary>
+    /// The last index that the startup replay must apply. It decreases if a leader overwrites the end of the recovered log.
+    /// </summary>
     public long ReplayEnd => Math.Min(storage.RecoveredIndex, View.Core.LastIndex);
 
     /// <summary>Whether the published state needs an index file that cannot be read.</summary>
     public bool IsIndexDamaged => View.State.View.Index.Older.Damaged is not null;
 
-    /// <summary>The most memory for changes that wait behind a tree that is being written. The simulator has no limit.</summary>
+    /// <summary>The most memory for changes that accumulate while a memtable is being flushed. The simulator has no limit.</summary>
     public long MaxTreeBytes =>
         Math.Max(3 * (store.Values?.Options.IndexMemoryBytes ?? 0), Memory.Account?.TotalBytes / 8 ?? long.MaxValue);
 
@@ -97,16 +108,16 @@ internal sealed class Replica(
 
     public DescriptorAccount Descriptors { get; init; } = storage.Snapshots?.Files.Descriptors ?? DescriptorAccount.Unlimited;
 
-    /// <summary>Restarts the node with an empty state, because its state is damaged.</summary>
+    /// <summary>Restarts the node with an empty state, because its state is corrupt.</summary>
     public Action? Repair { get; init; }
 
-    /// <summary>Like <see cref="Repair"/>, but the new data directory gets an incarnation above the given one.</summary>
+    /// <summary>Like <see cref="Repair"/>, but the new data directory gets an incarnation (its ID) above the given one.</summary>
     public Action<ulong>? ReplaceDirectory { get; init; }
 
     /// <summary>Restarts the node from its data directory. Null if it cannot do that.</summary>
     public Action? Reload { get; init; }
 
-    /// <summary>Null unless the node has a real data directory.</summary>
+    /// <summary>Detects whether the data directory is a copy. Null unless the node has a real data directory.</summary>
     public OriginStamp? Origin { get; init; }
 
     /// <summary>Whether the data directory is a copy. Only the simulator sets it, because its files have no creation time.</summary>
@@ -129,7 +140,7 @@ internal sealed class Replica(
     public bool ReportsDamagedIndex(MemberId member) =>
         View.Problems.Published.Any(problem => problem.Member == member && problem.Is(ProblemKind.DamagedIndex));
 
-    /// <summary>The size of the store at which the first quota is reached, if the mix of keys and values stays.</summary>
+    /// <summary>The store size at which the first quota is reached, if the ratio of keys to values stays the same.</summary>
     public long CapacityBytes => Math.Min(View.State.DiskQuotaBytes, View.State switch
     {
         { CountsAllKeys: false } state when Disk is { } disk =>
@@ -161,7 +172,7 @@ internal sealed class Replica(
         RestartId = Origin?.ClosedByProcess ^ peers.Process,
         IsMoving = options.PeerDialAddresses.Count > 0,
 
-        // Data from etcd has a low term, and keeps its revision.
+        // A snapshot imported from etcd has a low term, so it does not count as a backup and keeps its revision.
         IsSeededFromBackup = storage.Durable.Snapshot.IsSeed && storage.Durable.Snapshot.Term >= RollbackFence.MinRestoredTerm,
         RollbackFence = new RollbackFence(time, ElectionLogger),
         Contact = ToContact(identity.Self),

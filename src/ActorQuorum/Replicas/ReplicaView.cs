@@ -11,7 +11,11 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Replicas;
 
-/// <summary>The values that a node's actors publish. Each value has one writer, and any thread can read it.</summary>
+/// <summary>
+/// The state that a node's actors publish for each other and for threads outside the actor system: the Raft status, the applied state, the
+/// members, disk conditions and problems. Each value has one writer, and any thread can read it without sending a message.
+/// <see cref="Status"/> assembles the public <see cref="NodeStatus"/> from it.
+/// </summary>
 internal sealed class ReplicaView(
     ulong clusterId, MemberInfo self, IReadOnlyList<MemberInfo> firstMembers, PublishedState first, ILogger? logger = null)
 {
@@ -45,7 +49,9 @@ internal sealed class ReplicaView(
 
     public IReadOnlyList<MemberInfo> Members => _members ?? FirstMembers;
 
-    /// <summary>The latest configuration in the data directory at the start. It is newer than the node's settings.</summary>
+    /// <summary>
+    /// Sets the latest configuration found in the data directory at startup, which takes precedence over the node's settings.
+    /// </summary>
     public Membership StoredMembers
     {
         init
@@ -61,7 +67,7 @@ internal sealed class ReplicaView(
     /// </summary>
     public int MostMembers => Math.Max(_mostMembers, Members.Count);
 
-    /// <summary>The state of the Raft core after the ElectionActor's last turn.</summary>
+    /// <summary>The state of the Raft core after the ElectionActor's last mailbox batch.</summary>
     public CoreStatus Core
     {
         get => _core;
@@ -89,7 +95,9 @@ internal sealed class ReplicaView(
 
     public ProblemBoard Problems { get; } = new(self, logger);
 
-    /// <summary>Why the node sends its clients to the other members, or null if it serves them.</summary>
+    /// <summary>
+    /// The problem because of which the node is drained (sends its clients to the other members), or null if it serves them.
+    /// </summary>
     public NodeProblem? Withdrawal => Problems.Find(ProblemKind.Removed) ?? Problems.Find(ProblemKind.Withdrawn);
 
     /// <summary>Whether a problem keeps the node from applying new entries.</summary>
@@ -100,12 +108,12 @@ internal sealed class ReplicaView(
 
     public RecentWrites RecentWrites { get; } = new();
 
-    /// <summary>Whether the node has not caught up since its start. Its state can then lack writes that are in its own log.</summary>
+    /// <summary>Whether the node has not caught up since it started. Its state can then lack writes that are in its own log.</summary>
     public bool IsCatchingUp { get; set; }
 
     /// <summary>
-    /// Whether the others may have committed entries while this node was down, and it has no leader to tell it. Up to two voters are part
-    /// of every quorum, so they have all committed entries.
+    /// Whether the others may have committed entries while this node was down, and it has no leader from which to learn them. A voter in a
+    /// cluster with at most two voters is part of every quorum, so it has all committed entries.
     /// </summary>
     public bool MayHaveMissedEntries => (IsCatchingUp || !_hasHadLeader) && Core.Leader.IsNone
         && (_isUnlisted || GetSelf(Members).IsLearner || Members.Count(member => !member.IsLearner) > 2);
@@ -113,12 +121,16 @@ internal sealed class ReplicaView(
     /// <summary>Whether the state contains the whole log, and there is no leader that could send more.</summary>
     public bool HasNothingToApply => Core is { Leader.IsNone: true, LastIndex: > 0 } core && State.AppliedIndex >= core.LastIndex;
 
-    /// <summary>The progress of the start, if it is the reason why the node serves no requests. A missing leader comes first.</summary>
+    /// <summary>
+    /// The startup progress, if startup is the reason why the node serves no requests. Null without a leader, because that reason takes
+    /// precedence.
+    /// </summary>
     public string? Starting => Core.Leader.IsNone ? null : Problems.Find(ProblemKind.Starting)?.Description;
 
     /// <summary>A histogram of the recent flushes of the log.</summary>
     public RecentDurations RecentFlushes { get; } = new();
 
+    /// <summary>The node object, for <see cref="NodeStatus.Origin"/>.</summary>
     public object? Origin { get; set; }
 
     public long LogSizeBytes { get; set; }
@@ -126,38 +138,43 @@ internal sealed class ReplicaView(
     /// <summary>Null if the node has no disk.</summary>
     public ValueStore? Values { get; init; }
 
-    /// <summary>The size of the value files, as the UpkeepActor last saw it.</summary>
+    /// <summary>The size of the value files, as the MaintenanceActor last measured it.</summary>
     public long ValueFilesBytes { get; set; }
 
-    /// <summary>The compacted revision if it has deleted many keys, as the UpkeepActor last saw it. Otherwise zero.</summary>
+    /// <summary>The compacted revision if that revision deleted many keys, as the MaintenanceActor last saw it. Otherwise zero.</summary>
     public long CompactedLargeDelete { get; set; }
 
-    /// <summary>The compacted revision, if it is a removal whose tombstones have no room on the disk. Otherwise zero.</summary>
+    /// <summary>
+    /// The compacted revision if that revision is a large range delete whose tombstones do not fit on the disk. Otherwise zero.
+    /// </summary>
     public long UnmergeableDelete { get; set; }
 
-    /// <summary>Journal data deleted before this revision has left the files. The UpkeepActor sets it.</summary>
+    /// <summary>Journal data that was deleted before this revision has been purged from the files. The MaintenanceActor sets it.</summary>
     public long PurgedRevision { get; set; }
 
-    /// <summary>Whether the index is damaged, and only a whole snapshot can repair it.</summary>
+    /// <summary>Whether the key index is corrupt, and only a full snapshot can repair it.</summary>
     public bool NeedsWholeIndex { get; set; }
 
-    /// <summary>Whether a check has found that the majority has another state. The NodeActor sets it.</summary>
+    /// <summary>Whether a corruption check has found that this node's state differs from the majority's. The NodeActor sets it.</summary>
     public bool IsStateWrong { get; set; }
 
-    /// <summary>Whether the StorageActor waits for the snapshot that repairs a wrong state.</summary>
+    /// <summary>Whether the StorageActor is waiting for the snapshot that replaces a diverged state.</summary>
     public bool NeedsOtherState { get; set; }
 
-    /// <summary>Before feature level 11, the last applied command of a processor, or conditional write after one.</summary>
+    /// <summary>
+    /// Below feature level 11, the index of the last applied processor command, or of a conditional write after one. Such entries can make
+    /// members diverge.
+    /// </summary>
     public long LastConditionIndex { get; set; }
 
-    /// <summary>How far the upkeep of the index is behind. Each unit halves the rate of writes.</summary>
+    /// <summary>How far the background maintenance of the key index is behind. Each unit halves the allowed write rate.</summary>
     public double IndexBacklog { get; set; }
 
     public NodeStatus Status
     {
         get
         {
-            // An installed snapshot is published before the core has heard of it.
+            // An installed snapshot is published before the core is notified, so the applied index can be ahead of the core's indexes.
             var (state, core) = (State, Core);
             return new()
             {
@@ -198,9 +215,10 @@ internal sealed class ReplicaView(
         return id.IsNone ? "nobody" : id.ToString();
     }
 
+    /// <summary>The members from the node's settings, or those that it found when it joined.</summary>
     public IReadOnlyList<MemberInfo> FirstMembers => field ??= [.. firstMembers.Select(_addresses.Of)];
 
-    /// <summary>Whether the leader could be a new member that this node has not heard of.</summary>
+    /// <summary>Whether the leader could be a new member that this node does not know yet.</summary>
     public bool MayNotKnowItsLeader => Core is { CanVote: false } or { Leader.IsNone: true };
 
     /// <summary>Whether this node was removed: a committed configuration contained it, and a later one does not.</summary>
@@ -214,15 +232,18 @@ internal sealed class ReplicaView(
     /// <summary>Whether a peer has reported this node's removal, and no leader has contacted the node since.</summary>
     public bool IsReportedRemoved { get; set; }
 
-    /// <summary>The last configuration that this process has seen committed.</summary>
+    /// <summary>The last configuration that this process has seen committed, which it announces on incoming connections.</summary>
     public MemberNotice? Notice { get; private set; }
 
-    /// <summary>Whether a peer's members are newer than this node's whole log, and lack it. Older ones can predate its addition.</summary>
+    /// <summary>
+    /// Whether a peer's announced membership shows that this node was removed: it omits this node and is newer than this node's whole log.
+    /// An older membership could predate this node's addition.
+    /// </summary>
     public bool IsRemovedBy(MemberNotice? notice) =>
         notice?.ClusterId == clusterId && !notice.Members.Contains(self.Id) && !_isUnlisted
         && Core is { LastIndex: > 0 } core && (notice.Term, notice.Index).CompareTo((core.LastTerm, core.LastIndex)) > 0;
 
-    /// <summary>Adopts the members of a committed configuration. Until then, the members are those of the start.</summary>
+    /// <summary>Records the configuration in use. <see cref="Members"/> changes only once a configuration is committed.</summary>
     public void ApplyConfiguration(ConfigurationInUse configuration)
     {
         _mostMembers = Math.Max(_mostMembers, configuration.Latest.Members.Length);

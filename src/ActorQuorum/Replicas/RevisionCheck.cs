@@ -4,9 +4,19 @@ using ActorQuorum.DataDirectories;
 namespace ActorQuorum.Replicas;
 
 /// <summary>
-/// Checks that each index has the same revision here as on the other members, and as before a restart (docs/internals/state-machine.md,
-/// "Members that differ"). The StorageActor records an entry before it publishes its effect. Any thread can use this class.
+/// Detects a diverged state machine cheaply: a deterministic store must have the same revision after each log index on every member, and in
+/// every replay. A *mark* is such a pair of index and revision.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>The StorageActor records each entry's mark before it publishes the entry's effect. The latest 1,024 marks are kept in a ring
+/// buffer.</item>
+/// <item>Another member's mark is compared once this node has applied that index. A mismatch with the leader sets <see cref="IsInDoubt"/>,
+/// and <see cref="StateRepair"/> then consults the other members.</item>
+/// <item>Some marks are saved in a hint file. If the replay after a restart yields another revision for one of them, the node stops.</item>
+/// </list>
+/// This class is thread-safe. See docs/internals/state-machine.md, "Diverged members".
+/// </remarks>
 internal sealed class RevisionCheck
 {
     /// <summary>Another member's mark is ignored if this node has applied this many entries since.</summary>
@@ -16,14 +26,16 @@ internal sealed class RevisionCheck
 
     private readonly Lock _gate = new();
 
-    /// <summary>Orders the writes of the note. It is taken before <see cref="_gate"/>, which is never held during I/O.</summary>
+    /// <summary>
+    /// Serializes the writes of the hint file. It is acquired before <see cref="_gate"/>, which is never held during I/O.
+    /// </summary>
     private readonly Lock _noteGate = new();
 
     private readonly RevisionNote? _note;
     private readonly long[] _recent = new long[RecentEntries];
     private readonly List<RevisionMark> _noted;
 
-    /// <summary>The noted marks that the replay has not reached yet.</summary>
+    /// <summary>The saved marks that the replay has not reached yet.</summary>
     private readonly List<RevisionMark> _toReplay;
 
     /// <summary>The marks of other members that this node has not reached yet: at most one for each member.</summary>
@@ -40,13 +52,16 @@ internal sealed class RevisionCheck
         _note = note;
         _replayEnd = lastLogIndex;
 
-        // In a copy of a running node's files, the note can be ahead of the log.
+        // In a copy of a running node's files, the hint file can be ahead of the log.
         _noted = [.. (note?.Read() ?? []).Where(mark => mark.Index > appliedIndex && mark.Index <= lastLogIndex)];
         _toReplay = [.. _noted];
         Record(appliedIndex, revision);
     }
 
-    /// <summary>Whether this node's state may be wrong. A leader's mark sets this at once, and a duty then consults the others.</summary>
+    /// <summary>
+    /// Whether this node's state may have diverged. A mismatch with the leader sets this at once, and <see cref="StateRepair"/> then
+    /// consults the other members.
+    /// </summary>
     public bool IsInDoubt
     {
         get => _isInDoubt;
@@ -92,7 +107,7 @@ internal sealed class RevisionCheck
         }
     }
 
-    /// <summary>Forgets all revisions so far, because a repair or an operator's decision has changed them.</summary>
+    /// <summary>Discards all recorded revisions, because a repair or an operator's decision has changed them.</summary>
     public void Forget()
     {
         lock (_gate)
@@ -105,8 +120,8 @@ internal sealed class RevisionCheck
     }
 
     /// <summary>
-    /// Forgets the marks of entries that a leader replaces, and returns whether there were any. That happens only after a rollback, and
-    /// only then does this method wait for the disk, so that no crash leaves the old marks beside the new entries.
+    /// Discards the marks of entries that a leader overwrites, and returns whether there were any. That happens only after a rollback of
+    /// the data, and only then does this method wait for the disk, so that no crash leaves the old marks next to the new entries.
     /// </summary>
     public bool TruncateFrom(long index)
     {
@@ -143,7 +158,7 @@ internal sealed class RevisionCheck
         lock (_gate) return _agreements.ContainsValue(false);
     }
 
-    /// <summary>Forgets the comparisons with all members but the given ones.</summary>
+    /// <summary>Discards the comparison results for all members but the given ones.</summary>
     public void KeepOnly(ICollection<MemberId> members)
     {
         lock (_gate)
@@ -152,14 +167,15 @@ internal sealed class RevisionCheck
         }
     }
 
-    /// <summary>Notes the newest mark for the next replay.</summary>
+    /// <summary>Saves the newest mark in the hint file, for the next replay to check.</summary>
     public void Save(bool isDurable = false)
     {
         using var writing = _noteGate.EnterScope();
         RevisionMark[] marks;
         lock (_gate)
         {
-            // A replay need not repeat revisions that were wrong. An unfinished one can still turn out to be wrong.
+            // Save no marks while in doubt, because a replay need not reproduce wrong revisions, and add none during a replay, which can
+            // still turn out to be wrong.
             if (_isInDoubt) _noted.Clear();
             else if (_lastIndex >= _replayEnd && Newest is { } newest && newest.Revision != _noted.LastOrDefault()?.Revision)
                 _noted.Add(newest);
@@ -170,7 +186,10 @@ internal sealed class RevisionCheck
         _note?.Save(marks, isDurable);
     }
 
-    /// <summary>Keeps the earlier mark, because a node that lags would never reach the newest one.</summary>
+    /// <summary>
+    /// Defers a member's mark until its index is applied. An earlier deferred mark is kept, because a lagging node would never reach the
+    /// newest one.
+    /// </summary>
     private void Await(PeerMark mark)
     {
         foreach (var waiting in _ahead)
@@ -185,7 +204,7 @@ internal sealed class RevisionCheck
         if (own == 0) return;
         if (own != mark.Revision && mark.IsFromLeader && !_isInDoubt)
         {
-            // Earlier agreements must not end this doubt.
+            // Earlier agreements must not clear this new doubt.
             _agreements.Clear();
             _isInDoubt = true;
         }

@@ -6,8 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Replicas;
 
 /// <summary>
-/// Takes the new term and revision from the wall clock, as <see cref="FreshNumbers"/> does for a restore, so that they rise even if the
-/// same files are restored twice.
+/// Keeps fencing tokens increasing when a cluster starts from copied or restored data directories, which would otherwise reuse terms and
+/// revisions that clients have already seen. It derives the next term and revision from the wall clock, as <see cref="FreshNumbers"/> does
+/// for a restore, so that they rise even if the same files are restored twice. The Raft core calls it when it has detected such a rollback.
 /// </summary>
 /// <remarks>
 /// Clients and members of every release read a term of at least <see cref="MinRestoredTerm"/> as "created by a restore or a recovery".
@@ -15,10 +16,12 @@ namespace ActorQuorum.Replicas;
 /// </remarks>
 internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollbackFence
 {
-    /// <summary>The terms to skip if the clock is implausible, or is behind the current term by more than this many.</summary>
+    /// <summary>The number of terms to skip if the clock is implausible, or is behind the current term by more than this.</summary>
     private const long TermsWithoutClock = 10_000;
 
-    /// <summary>The skip of a revision that is ahead of the clock. The clock makes up for it in 17 minutes.</summary>
+    /// <summary>
+    /// The number of revisions to skip if the current revision is ahead of the clock. The clock catches up with that in 17 minutes.
+    /// </summary>
     private const long RevisionsAheadOfClock = 1_000_000_000;
 
     private const long MaxSeconds = 900_000_000;

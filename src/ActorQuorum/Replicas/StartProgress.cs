@@ -6,7 +6,7 @@ namespace ActorQuorum.Replicas;
 
 internal static class RecoveredEntries
 {
-    /// <summary>Whether the entries after the snapshot are too many for a request to wait for them.</summary>
+    /// <summary>Whether replaying the entries after the snapshot takes too long for a request to wait for it.</summary>
     public static bool IsLongReplay(this DurableState durable)
     {
         const int LongEntries = 1000;
@@ -17,8 +17,9 @@ internal static class RecoveredEntries
 }
 
 /// <summary>
-/// Follows a node from the opening of its ports until it serves reads, and reports the progress as a problem and in the log. The commit
-/// index is not stored, so a node replays its log only when it has a leader. It then catches up with what it has missed.
+/// Tracks a node from the opening of its ports until it serves reads, and reports the progress of a slow start as a problem and in the log.
+/// The commit index is not persisted, so a node replays its log only once it has a leader, and then catches up with the entries that it has
+/// missed. <see cref="StartWatch"/> updates it.
 /// </summary>
 internal sealed class StartProgress(Replica node, bool isLongReplay)
 {
@@ -27,10 +28,14 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
     /// <summary>A start with a short log is reported only if it takes longer than this with a leader.</summary>
     private static readonly TimeSpan s_quietTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Nobody waits longer for one entry, or for the leader's snapshot.</summary>
+    /// <summary>
+    /// Startup stops waiting for the replay if no entry is applied for this long, for example while the leader's snapshot arrives.
+    /// </summary>
     private static readonly TimeSpan s_maxStall = TimeSpan.FromMinutes(1);
 
-    /// <summary>How long a replay may lack a leader or a value before nobody waits for it. It allows for an election.</summary>
+    /// <summary>
+    /// How long a replay may lack a leader, or be blocked, before startup stops waiting for it. It allows for an election.
+    /// </summary>
     private readonly TimeSpan _patience = TimeSpan.FromSeconds(1) + (3 * node.Options.Election.Timeout);
     private readonly long _firstIndex = node.Storage.Durable.Snapshot.Index;
     private long _appliedIndex;
@@ -45,9 +50,12 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
 
     public bool HasStarted { get; private set; }
 
-    /// <summary>Whether a long replay is running, or is likely to begin without the start of another member.</summary>
+    /// <summary>
+    /// Whether startup should keep waiting: a long replay is running, or is likely to begin without another member being started.
+    /// </summary>
     public bool IsWorthWaiting { get; private set; }
 
+    /// <summary>Updates the properties and the reported progress.</summary>
     /// <param name="now">The time since the first call.</param>
     public void Update(TimeSpan now)
     {
@@ -58,7 +66,7 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
         else _leaderMissedAt = now;
         if (view.Values?.Blocking is null && view.Problems.Find(ProblemKind.CannotCatchUp) is null) _unblockedAt = now;
 
-        // A blocked node has another problem, which says what to do. It must accept the operator's commands.
+        // A blocked node reports another problem with its own remedy, and must accept the operator's commands.
         var isBlocked = now - _unblockedAt > _patience;
         var isReplaying = applied < replayEnd;
         HasStarted = hasLeader && !isReplaying && applied >= LeaderIndex;
@@ -77,7 +85,7 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
             ProblemKind.Starting, progress,
             hasLeader ? "Wait, or use another member." : "Check that a majority of the members is running and connected."));
 
-        // A missing leader is a problem of its own.
+        // A missing leader is reported as a separate problem.
         if (!hasLeader || now < _nextLogAt) return;
         _nextLogAt = now + LogPeriod;
         node.Logger.LogInformation("{Progress}", progress.TrimEnd('.'));

@@ -2,7 +2,10 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Replicas;
 
-/// <summary>The sentences that logs, probes, <c>aq status</c> and the web page use for a member in trouble.</summary>
+/// <summary>
+/// The descriptions and remedies for a member's health issue (<see cref="MemberTrouble"/>), shared by logs, health probes, <c>aq status</c>
+/// and the web page.
+/// </summary>
 internal static class TroubleText
 {
     public static string Describe(this MemberTrouble trouble, string member) => trouble switch
@@ -23,7 +26,7 @@ internal static class TroubleText
         _ => "",
     };
 
-    /// <summary>Why a node cannot do its job, and what to do. Null if it can, even if it has lost some values.</summary>
+    /// <summary>Returns why a node is not ready, and what to do. Null if it is ready, even if it has lost some values.</summary>
     public static string? GetProblem(this NodeStatus status) =>
         status.Trouble != MemberTrouble.None ? $"{status.Trouble.Describe(status.Self.Name)} {status.Trouble.Advise()}"
         : status.GetOwnProblems().FirstOrDefault(problem => problem.GetKind().GetSeverity() == Severity.NotReady) is { } problem

@@ -6,7 +6,10 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Requests;
 
-/// <summary>Gives each put of a batch its own result.</summary>
+/// <summary>
+/// The reply target of a request that combines several clients' puts into one log entry. It splits the batch's result, and passes each
+/// put's own result or the common error to that put's caller.
+/// </summary>
 internal sealed class BatchReply(Request[] puts) : IReplyTo
 {
     private int _cancelled;
@@ -25,7 +28,7 @@ internal sealed class BatchReply(Request[] puts) : IReplyTo
         return batch;
     }
 
-    /// <summary>Counts a cancelled put, and returns whether it was the last one with a caller.</summary>
+    /// <summary>Counts a cancelled put, and returns whether all puts of the batch are now cancelled.</summary>
     public bool Cancel() => ++_cancelled == puts.Length;
 
     public void Answer(CommandResult result)
@@ -37,7 +40,7 @@ internal sealed class BatchReply(Request[] puts) : IReplyTo
         }
         else if (result.Error!.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal))
         {
-            // Only a batch with refused puts has an answer that can be lost.
+            // The batch was applied, but its result is lost. That can happen only if some of its puts were rejected.
             Fail(QuorumError.OutcomeUnknown, "the put's result was lost, and it may have been rejected; read the data before you retry");
         }
         else

@@ -5,9 +5,10 @@ using ActorQuorum.StateMachine.Leases;
 
 namespace ActorQuorum.Requests;
 
+/// <summary>How a request's wait for a log index ended.</summary>
 internal enum WaitEnd
 {
-    /// <summary>The index is applied. For a command, the entry was its own.</summary>
+    /// <summary>The index is applied. For a command, the applied entry was that command's.</summary>
     Applied,
 
     /// <summary>The attempt can never take effect: another entry has its index (Raft §5.3), or its outcome was dropped.</summary>
@@ -17,19 +18,22 @@ internal enum WaitEnd
     Unknown,
 }
 
-/// <summary>How a request's wait for an index has ended. Only an applied command has a result.</summary>
+/// <summary>The completed wait of one request. Only an applied command has a result.</summary>
 internal readonly record struct EndedWait(long RequestId, WaitEnd End, long Index, CommandResult? Result = null);
 
 /// <summary>
-/// The successful result of a put that this node has numbered, and another node has appended to the log. Other commands wait for the
-/// leader's result, because their effect can depend on a value that the leader has lost, and that an operator may give up.
+/// The result of a put that this follower forwarded and has now applied from the log, identified by its sequence number in the node's write
+/// session, so that the leader need not send a reply. Other commands wait for the leader's result, because their effect can depend on a
+/// value that the leader has lost and an operator may discard.
 /// </summary>
 internal readonly record struct OwnWrite(long Number, CommandResult Result);
 
 /// <summary>The StorageActor has applied entries or installed a snapshot, and has published the new state.</summary>
 /// <param name="Leases">The leases that were granted or removed, or null. Handle them before the waits.</param>
-/// <param name="Waits">The waits that have ended.</param>
-/// <param name="IsPaused">Whether more entries are waiting. They follow once these results are sent, so that none pile up.</param>
+/// <param name="Waits">The waits that have completed.</param>
+/// <param name="IsPaused">
+/// Whether more entries are waiting. They are applied once these results are sent, so that results do not pile up.
+/// </param>
 internal sealed record StateApplied(LeaseChanges? Leases, ImmutableArray<EndedWait> Waits, bool IsPaused = false)
 {
     public ImmutableArray<OwnWrite> OwnWrites { get; init; } = [];
@@ -38,12 +42,15 @@ internal sealed record StateApplied(LeaseChanges? Leases, ImmutableArray<EndedWa
     public bool HasSkippedEntries { get; init; }
 }
 
-/// <summary>The one place that knows which request waits for which log index.</summary>
+/// <summary>
+/// Tracks, for the StorageActor, which requests are waiting for which log index to be applied: commands that wait for their own entry, and
+/// linearizable reads that wait for their read index. As entries are applied, it collects the completed waits for the NodeActor.
+/// </summary>
 internal sealed class IndexWaiters
 {
     /// <summary>
-    /// Limits the reads of clients. So many pile up only on a node that has long stopped applying, where more would time out anyway.
-    /// The size of the uncommitted log limits the commands.
+    /// The limit on waiting client reads. So many pile up only on a node that has long stopped applying, where more would time out anyway.
+    /// Waiting commands are bounded by the size of the uncommitted log.
     /// </summary>
     private const int MaxReads = 1 << 20;
 
@@ -57,19 +64,21 @@ internal sealed class IndexWaiters
     /// <summary>Adds a command that this node has appended to its log as the leader.</summary>
     public void AddCommand(Accepted accepted) => _commands.Enqueue(accepted, accepted.Index);
 
-    /// <summary>Adds the commands of processors whose outcomes share an entry.</summary>
+    /// <summary>Adds processor commands whose outcomes (the writes of their handlers) share one log entry.</summary>
     public void AddOutcomes(long index, long term, long[] requestIds)
     {
         for (var position = 0; position < requestIds.Length; position++)
         {
             var accepted = new Accepted(requestIds[position], index, term);
 
-            // The retry of a request can share the entry of its first attempt, whose result counts.
+            // A retry can share the entry with its first attempt, whose result counts.
             if (_outcomePositions.TryAdd(accepted, position)) AddCommand(accepted);
         }
     }
 
-    /// <summary>Adds a request that needs the state at an index or later. Duties have negative ids.</summary>
+    /// <summary>
+    /// Adds a request that needs the state at an index or later. Background tasks have negative IDs, and are exempt from the limit.
+    /// </summary>
     public void AddRead(long requestId, long index)
     {
         if (_reads.Count < MaxReads || requestId < 0) _reads.Enqueue(requestId, index);
@@ -81,9 +90,10 @@ internal sealed class IndexWaiters
     /// <summary>Whether this node has appended the next entry to apply, as the leader.</summary>
     public bool IsOwn(Entry next) => _commands.TryPeek(out var first, out _) && (first.Index, first.Term) == (next.Index, next.Term);
 
+    /// <summary>Completes the commands that wait for an entry that has just been applied.</summary>
     /// <param name="applied">The entry.</param>
     /// <param name="result">Its result.</param>
-    /// <param name="outcomes">The results of its commands, if it has outcomes.</param>
+    /// <param name="outcomes">The result of each processor command, if the entry holds their outcomes.</param>
     public void EndCommands(Entry applied, CommandResult? result, ReadOnlySpan<CommandResult?> outcomes = default)
     {
         while (IsAwaited(applied.Index))
@@ -96,7 +106,10 @@ internal sealed class IndexWaiters
         }
     }
 
-    /// <summary>Returns the waits that have ended since the last call. A command that was skipped lies within a snapshot.</summary>
+    /// <summary>
+    /// Returns the waits that have completed since the last call. A command that still waits for an applied index was skipped by a
+    /// snapshot, so its outcome is unknown.
+    /// </summary>
     public ImmutableArray<EndedWait> TakeEnded(long appliedIndex)
     {
         while (_commands.TryPeek(out _, out var index) && index <= appliedIndex)

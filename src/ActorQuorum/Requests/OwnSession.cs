@@ -7,33 +7,37 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Requests;
 
-/// <summary>The write session in which a node numbers the commands of its callers, so that it can retry them (dissertation §6.3).</summary>
+/// <summary>
+/// The node's own write session (dissertation §6.3). It gives each command from a local caller a sequence number, by which the state
+/// machine detects duplicates, so that the node can safely retry the command after a leader change. Each command also carries the *floor*,
+/// the lowest number that is still pending, so that older results can be discarded.
+/// </summary>
 internal sealed class OwnSession(Replica node, PendingRequests pending)
 {
     private static readonly TimeSpan s_maxReplayWait = TimeSpan.FromSeconds(1);
 
-    /// <summary>The entry in the recovered log that allows sessions, or zero.</summary>
+    /// <summary>The index of the entry in the recovered log that raises the feature level to one with write sessions, or zero.</summary>
     private readonly long _levelIndex = node.Storage.Durable.Entries.FirstOrDefault(entry =>
         entry.Kind == EntryKind.FeatureLevel && FeatureLevel.Decode(entry.Payload.Span) >= FeatureLevel.WriteSessions)?.Index ?? 0;
 
-    /// <summary>The requests that have the numbers from the floor upwards.</summary>
+    /// <summary>The request ID for each sequence number from the floor upwards.</summary>
     private readonly Dictionary<long, long> _requestIds = [];
     private long _floor;
     private long _nextNumber;
 
-    /// <summary>Returns the unanswered request that got a number, or null.</summary>
+    /// <summary>Returns the pending request with a sequence number, or null.</summary>
     public Request? Find(long number) => _requestIds.TryGetValue(number, out var id) ? pending.Find(id) : null;
 
     /// <summary>
-    /// Numbers a command, unless its client has, or the cluster's feature level forbids it. Returns false if the command should wait,
-    /// because this node has restarted and is about to reach the level again.
+    /// Assigns a sequence number to a command, unless its client has done so or the cluster's feature level has no sessions. Returns false
+    /// if the command should wait, because this node has restarted and is about to replay the entry that enables sessions.
     /// </summary>
     public bool TryNumber(Request request, TimeSpan now)
     {
         if (request is not { Kind: RequestKind.Command, IsForwarded: false, Numbered.IsEmpty: true }) return true;
         var state = node.View.State;
 
-        // Giving up values twice changes nothing, so that command can be retried without a number.
+        // Discarding lost values is idempotent, so that command can be retried without a number.
         if (WriteEnvelope.Open(request.Payload, out _).Number is not null || GiveUpCommand.Is(request.Payload.Span))
         {
             request.Numbered = request.Payload;

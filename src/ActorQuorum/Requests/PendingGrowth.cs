@@ -5,8 +5,9 @@ using ActorQuorum.StateMachine;
 namespace ActorQuorum.Requests;
 
 /// <summary>
-/// Reserves memory for the commands that the leader has proposed but not applied. The quota alone sees only the applied state. A burst of
-/// small commands could therefore commit more keys than any member can hold, and every restart would replay them.
+/// Admission control for the memory quota on the leader: reserves memory for the commands that it has proposed but not yet applied. The
+/// quota check alone sees only the applied state, so a burst of small commands could commit more keys than any member can hold, and every
+/// restart would replay them.
 /// </summary>
 /// <param name="view">The leader's state.</param>
 /// <param name="overshootBytes">How far the pending commands together can take the store beyond its quota.</param>
@@ -32,7 +33,7 @@ internal sealed class PendingGrowth(ReplicaView view, long overshootBytes)
         var (state, term) = (view.State, view.Core.Term);
         if (term != _term)
         {
-            // Entries of an earlier term may never be applied.
+            // Drop the reservations of an earlier term, whose entries may never be applied.
             _reserved.Clear();
             (_reservedBytes, _term) = (0, term);
         }
@@ -43,10 +44,11 @@ internal sealed class PendingGrowth(ReplicaView view, long overshootBytes)
         if (freeBytes < -overshootBytes && Command.TryDecode(request.Payload, out var kind, out _) && kind == CommandKind.Auth)
             return s_full;
 
-        // The entries of an earlier leader may have reserved all that is free.
+        // The unapplied entries of an earlier leader may need all of the free memory.
         if (state.AppliedTerm != term) freeBytes = Math.Min(freeBytes, 0);
 
-        // Below the quota, one command of any size can run. If it had to be alone, a steady flow of small writes would starve it.
+        // Below the quota, one command of any size may run alongside others. If it had to run alone, a steady flow of small writes would
+        // starve it.
         return _reservedBytes == 0 || _reservedBytes + Math.Min(growthBytes - overshootBytes, 0) <= freeBytes ? null : s_wait;
     }
 
@@ -56,7 +58,9 @@ internal sealed class PendingGrowth(ReplicaView view, long overshootBytes)
         if (_reserved.TryAdd(request.Id, growthBytes)) _reservedBytes += growthBytes;
     }
 
-    /// <summary>Ends the reservation of a command that was applied, replaced or refused. A caller that gives up does not end it.</summary>
+    /// <summary>
+    /// Releases the reservation of a command that was applied, overwritten or rejected. A caller's cancellation does not release it.
+    /// </summary>
     public void Remove(long requestId)
     {
         if (_reserved.Remove(requestId, out var growthBytes)) _reservedBytes -= growthBytes;

@@ -9,7 +9,9 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.Requests;
 
 /// <summary>
-/// A node's unanswered requests. Each completes exactly once: with a result, with an error or by cancellation.
+/// The NodeActor's table of requests in progress, both local and forwarded. It enforces their limits and deadlines, holds those that wait
+/// for a leader, and decides whether a failed attempt can be retried. Each request completes exactly once: with a result, with an error or
+/// by cancellation.
 /// </summary>
 internal sealed class PendingRequests(Replica node)
 {
@@ -21,14 +23,14 @@ internal sealed class PendingRequests(Replica node)
     private readonly Dictionary<long, Request> _byId = [];
     private readonly SortedDictionary<long, Request> _waiting = [];
 
-    /// <summary>For commands of processors, the leader that was lost first.</summary>
+    /// <summary>For each processor command, the first leader that was lost while it had the command.</summary>
     private readonly Dictionary<long, MemberId> _lostLeaders = [];
 
     private long _lastId = node.FirstNumber;
     private long _sizeBytes;
     private long _windowBytes;
 
-    /// <summary>No request is overdue before this time, so most ticks need not look at the requests.</summary>
+    /// <summary>No request is overdue before this time, so most ticks need not scan the requests.</summary>
     private TimeSpan _firstDeadline = TimeSpan.MaxValue;
 
     /// <summary>The cluster size. The limits scale with it, because every member can forward its requests to this node.</summary>
@@ -46,13 +48,13 @@ internal sealed class PendingRequests(Replica node)
 
     public int WaitingCount => _waiting.Count;
 
-    /// <summary>The number of unanswered commands from this node's own clients.</summary>
+    /// <summary>The number of pending commands from this node's own clients.</summary>
     public int CommandCount { get; private set; }
 
-    /// <summary>The number of commands from this node's own clients that ended without a result.</summary>
+    /// <summary>The number of commands from this node's own clients that failed without a result.</summary>
     public long FailedCommandCount { get; private set; }
 
-    /// <summary>The memory for large results. It outlives the node, so return all of it when the node has ended.</summary>
+    /// <summary>The budget for large results. Its parent outlives the node, so release all of it when the node has stopped.</summary>
     public MemoryBudget Memory { get; } = node.Memory.CreateShare(divisor: 1);
 
     /// <summary>Limits the large requests in progress, because each is copied several times. The first is always admitted.</summary>
@@ -71,7 +73,7 @@ internal sealed class PendingRequests(Replica node)
         request.Deadline = now + request.Timeout;
         Track(request);
 
-        // If a batch is split, its puts take the next ids. So they keep their place before later commands.
+        // Reserve IDs for the puts of a batch, so that they keep their order before later commands if the batch is split.
         if (request.ReplyTo is BatchReply batch) _lastId += batch.Puts.Length;
     }
 
@@ -85,7 +87,8 @@ internal sealed class PendingRequests(Replica node)
     }
 
     /// <summary>
-    /// Gives up on an attempt that may never be answered. A query or a numbered command is sent again. Any other request fails.
+    /// Abandons an attempt that may never get a response. A query, or a command with a sequence number, is retried. Any other request fails
+    /// with an unknown outcome.
     /// </summary>
     public void Abandon(Request request, string reason)
     {
@@ -94,7 +97,9 @@ internal sealed class PendingRequests(Replica node)
         else Fail(request, QuorumError.OutcomeUnknown, reason);
     }
 
-    /// <summary>Like <see cref="Abandon"/>, but a processor's command tries only two leaders. Its handler may be what ends them.</summary>
+    /// <summary>
+    /// Like <see cref="Abandon"/>, but a processor command is tried on at most two leaders, because its handler may be what crashes them.
+    /// </summary>
     public void OnLeaderLost(Request request, string reason)
     {
         var mayHaveEndedLeader = request.Processor is not null && request.SentTo != node.Self;
@@ -116,7 +121,9 @@ internal sealed class PendingRequests(Replica node)
         else Fail(request, error, reason);
     }
 
-    /// <summary>Retries a request that had no effect. A local one waits for the next leader, and a forwarded one goes back.</summary>
+    /// <summary>
+    /// Retries a request that had no effect. A local request waits for the next leader, and a forwarded one is returned to its follower.
+    /// </summary>
     public void Requeue(Request request)
     {
         if (request.IsForwarded) Fail(request, QuorumError.NoLeader, "this member is no longer the leader");
@@ -124,8 +131,9 @@ internal sealed class PendingRequests(Replica node)
     }
 
     /// <summary>
-    /// Returns true if a result says that the command's number is too old, and is not meant for the caller. A node that was far behind
-    /// gives such numbers. It has caught up by now, so it numbers the command again, unless an earlier attempt may have been applied.
+    /// Handles a result that says that the command's write session has expired, and returns true if the result must not reach the caller. A
+    /// node that was far behind assigns such stale sequence numbers. It has caught up since, so it retries with a new number, unless an
+    /// earlier attempt may have been applied.
     /// </summary>
     public bool HandleExpiry(Request request, CommandResult result)
     {
@@ -142,7 +150,7 @@ internal sealed class PendingRequests(Replica node)
         return true;
     }
 
-    /// <summary>Forgets a request whose caller has given up. A batch stays while any of its puts has a caller.</summary>
+    /// <summary>Removes a request whose caller has cancelled it. A batch stays until all of its puts are cancelled.</summary>
     public void Cancel(Request request)
     {
         request.IsCancelled = true;
@@ -231,7 +239,9 @@ internal sealed class PendingRequests(Replica node)
         }
     }
 
-    /// <summary>Ends the requests that wait until this node has applied more, so that their callers can ask another member.</summary>
+    /// <summary>
+    /// Fails the requests that wait for this node to apply more entries, so that their callers can fail over to another member.
+    /// </summary>
     public void FailUnapplied(string reason)
     {
         foreach (var request in All())
@@ -249,7 +259,7 @@ internal sealed class PendingRequests(Replica node)
 
     public ImmutableArray<Request> All() => [.. _byId.Values];
 
-    /// <summary>Returns the progress of this node or of its leader, if a start is what delays the requests.</summary>
+    /// <summary>Returns the startup problem of this node or of its leader, if startup is what delays the requests.</summary>
     private MemberProblem? FindStart(MemberId leader) => leader.IsNone ? null : node.View.Problems.Published
         .FirstOrDefault(problem => (problem.Member == node.Self || problem.Member == leader) && problem.Is(ProblemKind.Starting));
 

@@ -6,19 +6,22 @@ using ActorQuorum.StateMachine.Views;
 namespace ActorQuorum.Requests;
 
 /// <summary>
-/// Answers a request that a follower forwarded. If a reply cannot be sent, the connection is closed, which the follower notices.
+/// The leader's reply target for a request that a follower forwarded: sends the result, the read index or the error back to that follower.
+/// If a reply cannot be sent, the connection is closed, which the follower notices.
 /// </summary>
 internal sealed class ReplyToPeer(RequestOutbox outbox, MemberId follower, Forward forward) : IReplyTo
 {
+    /// <summary>The follower's confirmation of this leader's term, which counts toward the ReadIndex quorum of its read, or null.</summary>
     public ReadWitness? Witness =>
         forward is { Kind: RequestKind.Query or RequestKind.Lease, Term: > 0 } ? new(follower, forward.Incarnation, forward.Term) : null;
 
     public void Answer(CommandResult result) => Answer(result, index: 0, isFromEntry: false);
 
-    /// <summary>Sends the result of an entry. The follower passes it on once it has applied that entry too.</summary>
+    /// <summary>Sends a command's result. The follower passes it to its client once it has applied <paramref name="index"/> too.</summary>
     public void Answer(CommandResult result, long index, bool isFromEntry)
     {
-        // Only an empty result is certain to be the same on the follower, which may lack the memory or a value for any other.
+        // Omit the reply if the follower derives it from its own log. Only an empty result is certain to be the same there, because the
+        // follower may lack the memory or a value for any other.
         if (isFromEntry && forward.AnswersItself && result is { IsSuccess: true, Payload.IsEmpty: true }) return;
         outbox.Send(follower, new ForwardReply(forward.RequestId, result, null, null) { AppliedIndex = index });
     }
@@ -27,7 +30,7 @@ internal sealed class ReplyToPeer(RequestOutbox outbox, MemberId follower, Forwa
 
     public void Fail(QuorumError error, string message) => outbox.Send(follower, new ForwardReply(forward.RequestId, null, error, message));
 
-    /// <summary>Sends the read index. The follower answers the query itself once it has applied that index.</summary>
+    /// <summary>Sends the read index. The follower serves the query itself once it has applied that index.</summary>
     public void ReadAt(long index, long revision) =>
         outbox.Send(follower, new ForwardReply(forward.RequestId, null, null, null, index) { ReadRevision = revision });
 }

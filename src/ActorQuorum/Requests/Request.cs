@@ -5,23 +5,24 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Requests;
 
-/// <summary>Receives the answer to a request. The NodeActor makes exactly one call per request, and the call must not block.</summary>
+/// <summary>The target of a request's response. The NodeActor makes exactly one call per request, and the call must not block.</summary>
 internal interface IReplyTo
 {
     void Answer(CommandResult result);
 
-    /// <summary>Provides the state from which to answer the query.</summary>
+    /// <summary>Provides the state on which the caller runs its query.</summary>
     void AnswerFrom(KeyValueView view);
 
     void Fail(QuorumError error, string message);
 }
 
+/// <summary>Where a pending request is on its way through the node.</summary>
 internal enum RequestStage
 {
-    /// <summary>Waiting for a leader, or for information that the leader needs. No attempt is under way.</summary>
+    /// <summary>Waiting for a leader, or for information that the leader needs. No attempt is in progress.</summary>
     Waiting,
 
-    /// <summary>Handed to this node's core. A command keeps this stage until it is applied.</summary>
+    /// <summary>Passed to this node's Raft core. A command keeps this stage until it is applied.</summary>
     InCore,
 
     /// <summary>A confirmed read, or a command that the leader has applied, waiting for this node's state machine.</summary>
@@ -31,13 +32,16 @@ internal enum RequestStage
     Forwarded,
 }
 
-/// <summary>Why a request cannot go on.</summary>
+/// <summary>A decision of admission control to delay or reject a request.</summary>
 /// <param name="Error">The error for the caller.</param>
-/// <param name="Reason">Its text. Null if there is nothing to say but that no leader was ready.</param>
-/// <param name="CanWait">Whether the request is tried again until its deadline. If not, it fails now.</param>
+/// <param name="Reason">The error's text. Null if the only reason is that no leader was ready.</param>
+/// <param name="CanWait">Whether the request is retried until its deadline. If not, it fails immediately.</param>
 internal sealed record Hold(QuorumError Error, string? Reason, bool CanWait);
 
-/// <summary>A request from a client of this node, or one that a follower forwarded.</summary>
+/// <summary>
+/// A request from a client of this node, or one that a follower forwarded, with the mutable state of its routing and retries. Once it is
+/// submitted, the NodeActor owns it and tracks it in <see cref="PendingRequests"/>.
+/// </summary>
 internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, TimeSpan timeout, IReplyTo replyTo)
 {
     public long Id { get; set; }
@@ -51,10 +55,13 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
 
     public ReadOnlyMemory<byte> Payload { get; } = payload;
 
-    /// <summary>Whether the number may use the payload's <see cref="Headroom"/>. A program's own array is never changed.</summary>
+    /// <summary>
+    /// Whether the sequence number may be written into the <see cref="Headroom"/> in front of the payload. An application's own array is
+    /// never changed.
+    /// </summary>
     public bool OwnsHeadroom { get; set; }
 
-    /// <summary>The command with its number in a write session, which makes it safe to send again. Empty if it has no number.</summary>
+    /// <summary>The command with its sequence number in a write session, which makes it safe to retry. Empty if it has no number.</summary>
     public ReadOnlyMemory<byte> Numbered { get; set; }
 
     public bool CanRepeat => IsQuery || !Numbered.IsEmpty;
@@ -62,17 +69,20 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// <summary>The bytes for the leader, or for the log.</summary>
     public ReadOnlyMemory<byte> Outgoing => Numbered.IsEmpty ? Payload : Numbered;
 
-    /// <summary>Whether an attempt was abandoned without an answer. If so, no later error proves that the command had no effect.</summary>
+    /// <summary>Whether an attempt was abandoned without a response. If so, no later error proves that the command had no effect.</summary>
     public bool MayBeApplied { get; set; }
 
-    /// <summary>Whether this node will find the result in its log (<see cref="OwnWrite"/>). A retry relies on the leader.</summary>
+    /// <summary>
+    /// Whether this follower will derive the result when it applies the command's entry (<see cref="OwnWrite"/>), so that it needs no
+    /// reply. A retry relies on the leader's reply.
+    /// </summary>
     public bool AnswersItself =>
         Numbered.Length > Payload.Length && !MayBeApplied && (CommandKind)Payload.Span[1] is CommandKind.Put or CommandKind.PutBatch;
 
     /// <summary>The request that carries this put together with others, or null.</summary>
     public Request? Batch { get; set; }
 
-    /// <summary>How many of this node's callers wait for the command.</summary>
+    /// <summary>The number of this node's own callers that wait for the command.</summary>
     public int OwnCommands => IsQuery || IsForwarded ? 0 : (ReplyTo as BatchReply)?.Puts.Length ?? 1;
 
     public TimeSpan Timeout { get; } = timeout;
@@ -82,34 +92,38 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// <summary>Whether a follower forwarded the request to this node. A request is never forwarded twice.</summary>
     public bool IsForwarded { get; init; }
 
-    /// <summary>Whether the caller has given up. A cancellation can overtake a request that is still in the inbox.</summary>
+    /// <summary>Whether the caller has cancelled. A cancellation can overtake a request that is still in the inbox.</summary>
     public bool IsCancelled { get; set; }
 
-    /// <summary>Whether the request is a keep-alive that may wait for the next heartbeat.</summary>
+    /// <summary>Whether the request is a keep-alive whose leadership confirmation may wait for the next regular heartbeat.</summary>
     public bool IsRoutine { get; set; }
 
+    /// <summary>The name of the processor (a user-defined command handler) that the command calls, or null.</summary>
     public string? Processor { get; set; }
 
     /// <summary>The most memory that the command can add to the store. Null until the leader has estimated it.</summary>
     public long? GrowthBytes { get; set; }
 
-    /// <summary>Whether the request is large, and <see cref="PendingRequests.Admit"/> has let it pass.</summary>
+    /// <summary>Whether the request is large and counts toward the limit of <see cref="PendingRequests.Admit"/>.</summary>
     public bool IsInWindow { get; set; }
 
     public TimeSpan Deadline { get; set; }
 
     public RequestStage Stage { get; set; }
 
-    /// <summary>Why a duty holds the request back, while <see cref="Stage"/> is <see cref="RequestStage.Waiting"/>.</summary>
+    /// <summary>Why admission control is delaying the request, while <see cref="Stage"/> is <see cref="RequestStage.Waiting"/>.</summary>
     public Hold? Hold { get; set; }
 
     /// <summary>The leader's result of a forwarded command, while <see cref="Stage"/> is <see cref="RequestStage.InStorage"/>.</summary>
     public CommandResult? Result { get; set; }
 
-    /// <summary>The leader that got the latest attempt.</summary>
+    /// <summary>The leader to which the latest attempt was sent.</summary>
     public MemberId SentTo { get; set; }
 
-    /// <summary>The status must be read after the request has arrived. The core publishes a term before it votes in that term.</summary>
+    /// <summary>
+    /// Creates the message that forwards this request to the leader. A read can also confirm the leader's term, which is safe only if
+    /// <paramref name="core"/> was read after the request arrived, because the core publishes a term before it votes in that term.
+    /// </summary>
     public Forward ToForward(TimeSpan now, CoreStatus core, ulong incarnation)
     {
         var payload = Kind == RequestKind.Query ? default : Outgoing;

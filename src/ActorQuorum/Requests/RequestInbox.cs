@@ -3,8 +3,9 @@ using System.Collections.Concurrent;
 namespace ActorQuorum.Requests;
 
 /// <summary>
-/// The requests of this process on their way to the NodeActor. The inbox itself is the message, so requests that arrive together cost
-/// one. Any thread can add, and only the NodeActor takes. <c>limits.pending-requests</c> bounds the requests whose callers wait.
+/// A lock-free queue that carries this process's requests to the NodeActor. The inbox itself is sent as the actor message, and only when it
+/// is not already in the mailbox, so requests that arrive together cost one message. Any thread can add requests, and only the NodeActor
+/// takes them. <c>limits.pending-requests</c> bounds those whose callers are waiting.
 /// </summary>
 internal sealed class RequestInbox
 {
@@ -13,7 +14,7 @@ internal sealed class RequestInbox
 
     public int Count => _requests.Count;
 
-    /// <summary>Returns true if the caller must send the inbox to the NodeActor.</summary>
+    /// <summary>Adds a request. Returns true if the caller must send the inbox to the NodeActor.</summary>
     public bool Add(Request request)
     {
         _requests.Enqueue(request);
@@ -22,7 +23,9 @@ internal sealed class RequestInbox
 
     public Request? Take() => _requests.TryDequeue(out var request) ? request : null;
 
-    /// <summary>Returns true if requests are left, and the NodeActor must send the inbox to itself.</summary>
+    /// <summary>
+    /// Called when the NodeActor has finished taking requests. Returns true if some remain, in which case it must send the inbox to itself.
+    /// </summary>
     public bool EndTaking()
     {
         Interlocked.Exchange(ref _isAnnounced, 0);

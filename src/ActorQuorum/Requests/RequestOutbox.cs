@@ -6,8 +6,9 @@ using ActorQuorum.Remoting.Messages;
 namespace ActorQuorum.Requests;
 
 /// <summary>
-/// Collects the requests and replies for other members during a turn of the NodeActor. Each member gets one message, because sending a
-/// message costs more than adding a small request to it.
+/// Batches the requests that a follower forwards, and the leader's replies to them, during one mailbox batch of the NodeActor. Each member
+/// then gets a single message, because sending a message costs more than adding a small request to it. Large replies are sent separately
+/// and rate-limited, so that they cannot overflow the connection's queue.
 /// </summary>
 internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? maxAnswerBytes = null)
 {
@@ -25,7 +26,8 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
     // How long a large reply may stay queued. By default this is 5 s, so the follower gets an error before its request times out.
     private const int MaxWaitTicks = 100;
 
-    // A request that times out stays in the connection's queue. On a slow link, the clients' retries would pile up behind it.
+    // Stop forwarding above this send queue size. A request that times out stays in the queue, so on a slow link the clients' retries would
+    // pile up behind it.
     private const int MaxQueuedBytes = 8 << 20;
 
     private readonly Dictionary<MemberId, Batch> _batches = [];
@@ -62,7 +64,7 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
         }
     }
 
-    /// <summary>Sends the answer to a forwarded request. A large one may wait for the next tick.</summary>
+    /// <summary>Sends the response to a forwarded request. A large one may wait for a later tick.</summary>
     public void Send(MemberId to, ForwardReply reply)
     {
         var size = (reply.Result?.Payload.Length ?? 0) + SizeOf(reply.Result?.Error) + SizeOf(reply.Detail);
@@ -95,7 +97,7 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
         while (_waiting.TryDequeue(out var next)) memory.Return(next.SizeBytes);
     }
 
-    /// <summary>Sends the batches collected during the turn, and returns the requests that definitely were not sent.</summary>
+    /// <summary>Sends the collected batches, and returns the requests that definitely were not sent.</summary>
     public IReadOnlyList<Forward> Flush()
     {
         foreach (var (to, batch) in _batches) FlushBatch(to, batch);

@@ -1,14 +1,16 @@
 namespace ActorQuorum.Requests;
 
 /// <summary>
-/// The work that a node has started for earlier commands. Later commands wait for its end, and so share the next round. They do not wait
-/// if rounds are slow: the time then goes to the disk or the network, where rounds can overlap. Any thread can use this class.
+/// Decides when commands wait for group commit. While the batch of earlier commands is in flight, later commands wait for it to complete,
+/// and then share the next batch. They do not wait if batches are slow, because the time then goes to the disk or the network, where
+/// batches can be pipelined. Thread-safe.
 /// </summary>
 internal sealed class Round
 {
+    /// <summary>A batch that takes at least this long counts as slow.</summary>
     public static readonly TimeSpan SlowTime = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>A round trip of this length takes longer than the work of a round.</summary>
+    /// <summary>A network round trip of this length takes longer than processing a batch.</summary>
     public static readonly TimeSpan FarTime = TimeSpan.FromMilliseconds(2);
 
     private readonly Lock _gate = new();
@@ -16,13 +18,13 @@ internal sealed class Round
     private bool _wasSlow;
     private bool _isAwaited;
 
-    /// <summary>Begins a round, or extends the current one.</summary>
+    /// <summary>Marks a batch as in flight, or extends the current one.</summary>
     public void Begin(TimeSpan now)
     {
         lock (_gate) _beganAt ??= now;
     }
 
-    /// <summary>Returns whether commands are waiting for this end.</summary>
+    /// <summary>Marks the batch as complete, and returns whether commands are waiting for that.</summary>
     public bool End(TimeSpan now)
     {
         lock (_gate)
@@ -35,7 +37,7 @@ internal sealed class Round
         }
     }
 
-    /// <summary>Returns false if commands should go on now.</summary>
+    /// <summary>Returns true if commands should wait for the current batch, and false if they should proceed now.</summary>
     public bool TryAwait(TimeSpan now)
     {
         lock (_gate)

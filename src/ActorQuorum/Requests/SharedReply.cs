@@ -3,7 +3,7 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Requests;
 
-/// <summary>Gives one answer to several clients.</summary>
+/// <summary>A reply target that passes one response on to several clients, whose requests were combined into one.</summary>
 internal sealed class SharedReply(ImmutableArray<IReplyTo> clients) : IReplyTo
 {
     public void Answer(CommandResult result)

@@ -5,8 +5,8 @@ using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.Requests;
 
-/// <summary>A request for a fresh snapshot to export.</summary>
-/// <param name="ready">Called by the UpkeepActor with the snapshot. The receiver must dispose the snapshot.</param>
+/// <summary>A request for a fresh snapshot to export, for example as a backup.</summary>
+/// <param name="ready">Called by the MaintenanceActor with the snapshot. The receiver must dispose the snapshot.</param>
 /// <param name="failed">Receives the reason if there is no snapshot.</param>
 internal sealed class ExportRequest(Action<SnapshotExport> ready, Action<QuorumError, string> failed)
 {
@@ -15,7 +15,10 @@ internal sealed class ExportRequest(Action<SnapshotExport> ready, Action<QuorumE
     public void Failed(QuorumError error, string why) => failed(error, why);
 }
 
-/// <summary>An open snapshot that one thread at a time can read. The file is kept until this object is disposed.</summary>
+/// <summary>
+/// An open snapshot that is being exported, which one thread at a time can read. Its file is retained until this object is disposed, unless
+/// the node aborts the export to reclaim disk space.
+/// </summary>
 internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<SnapshotExport> onDisposed) : IDisposable
 {
     private readonly CancellationTokenSource _aborted = new();
@@ -52,7 +55,7 @@ internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<S
         }
     }
 
-    /// <summary>Like <see cref="Read"/>, but on a thread that may wait for the disk.</summary>
+    /// <summary>Like <see cref="Read"/>, but runs on a dedicated thread, which may block on the disk.</summary>
     public Task<int> ReadAsync(long offset, byte[] buffer) => _threads.RunAsync(() => Read(offset, buffer), CancellationToken.None);
 
     public void ThrowIfAborted()

@@ -2,7 +2,10 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.RoleScripting;
 
-/// <summary>The wait between winning an election and starting the leader's work.</summary>
+/// <summary>
+/// The delay between winning an election and starting leader-only work, such as the on-leader script. It gives a partitioned former leader
+/// time to step down and stop its own work.
+/// </summary>
 internal static class LeaderDelay
 {
     private const int MaxWaits = 3;
@@ -11,7 +14,8 @@ internal static class LeaderDelay
     public static TimeSpan For(int members, TimeSpan electionTimeout) => members > 1 ? electionTimeout * 2 : TimeSpan.Zero;
 
     /// <summary>
-    /// Waits again if the wait took much longer than planned. The process was then paused, and needs time to learn of a newer leader.
+    /// Waits for the delay, and repeats the wait if it took much longer than planned, because the process was then paused and needs time to
+    /// learn of a newer leader.
     /// </summary>
     public static async Task WaitAsync(TimeSpan delay, TimeProvider time, CancellationToken leadership)
     {

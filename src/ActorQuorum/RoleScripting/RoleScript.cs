@@ -4,7 +4,7 @@ using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.RoleScripting;
 
-/// <summary>A program that runs when the node gains or loses leadership, or has taken a backup.</summary>
+/// <summary>An operator's executable that runs when the node gains or loses leadership, or has taken a backup.</summary>
 /// <param name="Name">The name in messages, such as <c>on-leader</c>.</param>
 /// <param name="Path">The absolute path of the file.</param>
 internal sealed record RoleScript(string Name, string Path)
@@ -38,7 +38,7 @@ internal static partial class ScriptCheck
         return Access(path, ExecuteAccess) == 0 ? ValidateInterpreter(path) : $"is not executable for this user: chmod +x '{path}'";
     }
 
-    /// <summary>A program can have any name, but a script needs its extension.</summary>
+    /// <summary>Checks that the file has a known extension or is an executable (it begins with "MZ"), which can have any name.</summary>
     public static string? ValidateForWindows(string path) =>
         WindowsCommand.HasKnownExtension(path) || ReadHead(path) is null or [(byte)'M', (byte)'Z', ..]
             ? null

@@ -3,10 +3,13 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.RoleScripting;
 
 /// <summary>
-/// Runs on-leader when the node gains leadership, and on-follower when it loses leadership or first follows a leader.
-/// Scripts run one at a time. While a script is running, only the latest change is kept, so the last script to run always matches
-/// the current role. An on-leader script is stopped when its leadership ends. Reporting a change never blocks.
+/// Runs the operator's role scripts: <c>roles.on-leader</c> when the node gains leadership, and <c>roles.on-follower</c> when it loses
+/// leadership or first follows a leader.
 /// </summary>
+/// <remarks>
+/// Scripts run one at a time. While a script is running, only the latest role change is kept, so the last script to run always matches the
+/// current role. An on-leader script is stopped when its leadership ends. Reporting a change never blocks.
+/// </remarks>
 #pragma warning disable CA1001 // A CancellationTokenSource without a timer holds only memory.
 internal sealed class RoleScripts
 #pragma warning restore CA1001
@@ -33,7 +36,7 @@ internal sealed class RoleScripts
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>Ends what the last on-leader script left running.</summary>
+    /// <summary>Terminates the processes that the last on-leader script left running.</summary>
     public Func<Task> EndLeaderProcesses { get; init; } = () => Task.CompletedTask;
 
     /// <summary>Completes when no script is running or queued.</summary>
@@ -95,7 +98,8 @@ internal sealed class RoleScripts
         if (_isWorking && _latestRole is { } waiting && waiting.IsChangeFrom(_lastRunRole) && role.IsChangeFrom(waiting)) _skippedChanges++;
         _latestRole = role;
 
-        // When the only member stops, no other leader follows, so its script may finish.
+        // Stop a running on-leader script when its leadership ends, unless the only member is stopping, because no other leader then
+        // follows.
         if (_isWorking && _lastRunRole is { IsLeader: true } leader && role.IsChangeFrom(leader) && !(_isStopped && leader.IsOnlyMember))
             _ = _leadership.CancelAsync();
         if (_isWorking || !role.IsChangeFrom(_lastRunRole)) return;
@@ -109,7 +113,7 @@ internal sealed class RoleScripts
     {
         for (ScriptRole? role = first; role is not null; role = Next())
         {
-            // on-follower runs first, because it may know a better way to stop these processes.
+            // Run on-follower before terminating the processes of on-leader, because it may stop them more gracefully.
             if (!role.IsLeader && _onFollower is not null)
                 await TryAsync(_onFollower, () => _run(_onFollower, role, CancellationToken.None)).ConfigureAwait(false);
             if (_onLeader is null) continue;

@@ -85,7 +85,10 @@ internal sealed partial class ScriptOutput(Action<string> write, TimeProvider ti
         _droppedLines = 0;
     }
 
-    /// <summary>Windows' own commands write in the code page of the console. A truncated line can end inside a character.</summary>
+    /// <summary>
+    /// Decodes a line as UTF-8. On Windows, it falls back to the console's code page, in which built-in commands write. A truncated line
+    /// may end inside a character.
+    /// </summary>
     private static string Decode(ReadOnlySpan<byte> line)
     {
         if (!OperatingSystem.IsWindows()) return Encoding.UTF8.GetString(line);

@@ -4,8 +4,8 @@ using ActorQuorum.Platform.ChildProcesses;
 namespace ActorQuorum.RoleScripting;
 
 /// <summary>
-/// The processes of one run of a script, on Linux. They inherit a random value in their environment, which identifies them after their
-/// parent has exited.
+/// Finds and stops the processes of one run of a role script or backup command, on Linux. They inherit an environment variable with a
+/// random value, which identifies them even after their parent has exited.
 /// </summary>
 internal sealed class ScriptProcesses
 {
@@ -23,7 +23,7 @@ internal sealed class ScriptProcesses
     /// <summary>Like <see cref="KillAsync"/>, but sends SIGTERM first.</summary>
     public Task<int[]> TerminateAsync(Process script) => TerminateAsync(CreateTree(script, sparesDaemons: false));
 
-    /// <summary>Ends the processes that the script left behind, except for daemons.</summary>
+    /// <summary>Terminates the processes that the script left behind, except for daemons.</summary>
     /// <returns>The ids of the processes that could not be killed.</returns>
     public Task<int[]> TerminateBackgroundAsync() => TerminateAsync(CreateTree(script: null, sparesDaemons: true));
 

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace ActorQuorum.RoleScripting;
 
 /// <summary>A fencing token: an increasing number that lets external systems reject a former leader.</summary>
-/// <param name="Number">The term in Raft, or the epoch in the constant election.</param>
+/// <param name="Number">The term in Raft, or the epoch in the broadcast election (<c>aq vote</c>).</param>
 /// <param name="Formation">Identifies the group of nodes within which epochs are comparable. Null for a Raft term.</param>
 internal readonly record struct Fence(long Number, ulong? Formation)
 {
@@ -21,18 +21,20 @@ internal readonly record struct Fence(long Number, ulong? Formation)
     public override string ToString() => Formation is null ? $"term {Text}" : $"epoch {Text}";
 }
 
-/// <summary>The role of a node, as scripts see it.</summary>
+/// <summary>
+/// The role of a node, as it is reported to <see cref="RoleScripts"/> and passed to the on-leader and on-follower scripts.
+/// </summary>
 /// <param name="IsLeader">Whether this node is the leader.</param>
 /// <param name="Leader">The leader's name; empty if it is unknown.</param>
 /// <param name="Fence">The latest fencing token that the node has seen.</param>
 internal sealed record ScriptRole(bool IsLeader, string Leader, Fence Fence)
 {
     /// <summary>
-    /// The fencing token when this node became the leader. In the constant election, the token can increase without a change of leader.
+    /// The fencing token when this node became the leader. In the broadcast election, the token can increase without a change of leader.
     /// </summary>
     public Fence InitialFence { get; init; } = Fence;
 
-    /// <summary>How long on-leader waits, so that a former leader can end its work first.</summary>
+    /// <summary>How long on-leader waits before it starts, so that a former leader can stop its work first.</summary>
     public TimeSpan StartDelay { get; init; }
 
     public bool IsOnlyMember { get; init; }

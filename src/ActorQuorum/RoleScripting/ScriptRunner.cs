@@ -6,7 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.RoleScripting;
 
-/// <summary>Runs a script without a shell, enforces its timeout and logs its output.</summary>
+/// <summary>
+/// Runs an operator's script (a role script or the backup command) as a child process, without a shell. It passes the node's details in
+/// environment variables, logs the output, and kills the script with its descendants on timeout or cancellation.
+/// </summary>
 internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout, TimeProvider time, ILogger logger)
 {
     private const int BufferBytes = 16 << 10;
@@ -61,7 +64,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         return hasExited && process.ExitCode == 0;
     }
 
-    /// <summary>Ends the background processes of the last on-leader script.</summary>
+    /// <summary>Terminates the background processes of the last on-leader script.</summary>
     public async Task EndLeaderProcessesAsync()
     {
         if (Interlocked.Exchange(ref _leaderProcesses, null) is not { } processes || !ProcessEntry.IsSupported) return;
@@ -135,6 +138,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         return false;
     }
 
+    /// <summary>Kills a script and its descendants.</summary>
     /// <returns>The reason why the script could not be killed, or null.</returns>
     private static async Task<string?> KillAsync(Process process, ScriptProcesses processes, bool isLate)
     {
@@ -182,14 +186,14 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
 }
 
 /// <summary>The input for one run of a script.</summary>
-/// <param name="Occasion">Tells the run from others in the log.</param>
-/// <param name="StopCause">Says what a cancellation of the run means.</param>
+/// <param name="Occasion">Identifies the run in log messages.</param>
+/// <param name="StopCause">Describes, for the log, what a cancellation of the run means.</param>
 internal sealed record ScriptInput(string Occasion, string StopCause)
 {
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
     public Dictionary<string, string?> Variables { get; init; } = [];
 
-    /// <summary>Whether its background processes end with the leadership.</summary>
+    /// <summary>Whether this is an on-leader script, whose background processes are terminated when the leadership ends.</summary>
     public bool IsLeader { get; init; }
 }

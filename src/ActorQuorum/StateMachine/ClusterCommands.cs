@@ -5,7 +5,9 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine;
 
-/// <summary>Applies the commands that change no key: users and roles, alarms, and skipped revisions.</summary>
+/// <summary>
+/// The part of the state machine that applies the commands which change no key: changes to users and roles, alarms, and revision skips.
+/// </summary>
 internal sealed class ClusterCommands(StoreState state, Compactions compactions, LeaseCommands leases)
 {
     public CommandResult ChangeAuth(ReadOnlyMemory<byte> request)
@@ -32,18 +34,21 @@ internal sealed class ClusterCommands(StoreState state, Compactions compactions,
         return refusal is null ? state.Answer(answer) : state.Refuse(refusal);
     }
 
-    /// <summary>A cluster skips revisions when it continues from a backup, or from copies of its data directories.</summary>
+    /// <summary>
+    /// Advances the revision by a large step, so that fencing tokens keep rising when a cluster continues from a backup or from copies of
+    /// its data directories.
+    /// </summary>
     public CommandResult SkipRevisions(ReadOnlyMemory<byte> request)
     {
         if (SkipCommand.Read(request.Span, out var skip) is { } refusal) return state.Refuse(refusal);
 
-        // The oldest gap is about to be removed, so a compaction must keep its revisions unreadable.
+        // The list of skipped ranges is full and its oldest is about to be dropped, so compact to keep those revisions unreadable.
         var gaps = state.Gaps.All;
         if (gaps.Length == RevisionGaps.MaxCount && gaps[0].After > state.Compacted.Value) compactions.CompactTo(gaps[0].After);
         state.SetRevision(skip.ApplyTo(state.Revision));
         state.Index.History.SkipTo(state.Revision);
 
-        // The old cluster may have renewed any lease after this data was saved.
+        // Discard the lease checkpoints, because the old cluster may have renewed any lease after this data was saved.
         leases.ForgetTimes();
         return state.Answer();
     }

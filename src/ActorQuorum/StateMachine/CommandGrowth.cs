@@ -7,7 +7,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine;
 
-/// <summary>An upper bound for the memory that a command adds to the store. Deletes count as nothing, because they must go on.</summary>
+/// <summary>
+/// Computes an upper bound for the memory that a command adds to the store, which the leader uses for admission control. Deletes count as
+/// zero, because they must be admitted even when the store is full.
+/// </summary>
 internal static class CommandGrowth
 {
     /// <summary>The overhead of a new key with a lease, or of a lease.</summary>
@@ -16,7 +19,7 @@ internal static class CommandGrowth
     /// <summary>The encoded size of the smallest put in a txn.</summary>
     private const int MinPutBytes = 7;
 
-    /// <summary>A txn up to this size is not parsed. It counts as if it consisted of the smallest puts.</summary>
+    /// <summary>A transaction up to this size is not parsed, and counts as if it consisted only of the smallest puts.</summary>
     private const int MaxUnparsedBytes = 1 << 10;
 
     public static long GetMaxBytes(ReadOnlyMemory<byte> command) => !Command.TryDecode(command, out var kind, out var request)

@@ -66,7 +66,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         if (!Command.TryDecode(command, out var kind, out var request) || GetLevel(kind, request) == FeatureLevel.Unknown)
             return Refusal.UnknownCommand.At(0);
 
-        // A program must not propose these commands. Only the node itself adds them to the log.
+        // An application must not propose these commands. Only the node itself adds them to the log.
         if (kind is CommandKind.SkipRevisions or CommandKind.LeaseTimes or CommandKind.ForgetWrites or CommandKind.CompactJournals
             or CommandKind.CompactPast or CommandKind.Outcomes || (kind == CommandKind.PutBatch && !isFromMember))
             return Refusal.UnknownCommand.At(0);
@@ -76,7 +76,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         return null;
     }
 
-    /// <summary>Returns null unless the request has a form that is newer than its kind.</summary>
+    /// <summary>Returns the level of a request that uses a format newer than its kind of command, or null.</summary>
     private int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch
     {
         CommandKind.Txn when request.StartsWith(TxnFields.WideMark) => FeatureLevel.WideTxns,
@@ -93,7 +93,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         }
         catch (InvalidProtocolBufferException)
         {
-            // Every release refuses a malformed message in the same way.
+            // Every release rejects a malformed message in the same way, so it needs no newer level.
             return false;
         }
     }

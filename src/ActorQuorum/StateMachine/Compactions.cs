@@ -6,21 +6,31 @@ using ActorQuorum.StateMachine.Views;
 namespace ActorQuorum.StateMachine;
 
 /// <summary>
-/// Applies compactions, and frees what they leave. A compaction makes older revisions unreadable at once. Their memory is freed in steps,
-/// which clients cannot notice, because reads and hashes already ignore those versions.
+/// Applies MVCC compaction commands for the <see cref="KeyValueStore"/>, and frees the key versions that they make obsolete.
 /// </summary>
+/// <remarks>
+/// A compaction makes older revisions unreadable immediately, but their memory is freed incrementally so that other commands are not
+/// delayed. Clients cannot observe the delay, because reads and hashes already ignore those versions. An in-memory index drops a few
+/// versions with every command and more in <see cref="FreeBatch"/>. An index with SSTables only advances its oldest retained revision, and
+/// background merges (LSM compactions) then drop the versions. Journal keys have a compaction revision of their own.
+/// </remarks>
 internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCommand current)
 {
     /// <summary>A batch covers most compactions. It takes only milliseconds, even if each version removes a key from the tree.</summary>
     private const int DropsPerBatch = 8 << 10;
 
-    /// <summary>Each command frees this many versions, and two more for each that it writes. So freeing outpaces writing.</summary>
+    /// <summary>
+    /// Each command frees this many versions, plus two for each version that it writes, so that freeing outpaces writing.
+    /// </summary>
     private const int DropsPerCommand = 16;
 
     private bool _hasVersionsToDrop;
     private int _captures;
 
-    /// <summary>The highest revision of a <see cref="JournalPurge"/>, and the entry of the last one. Snapshots do not have it.</summary>
+    /// <summary>
+    /// The highest revision that a <see cref="JournalPurge"/> has requested, and the log index of the latest purge. Not stored in
+    /// snapshots.
+    /// </summary>
     public (long Revision, long Index) LastPurge { get; private set; }
 
     /// <inheritdoc cref="PublishedState.IsFreeing"/>
@@ -39,7 +49,10 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         return state.Answer();
     }
 
-    /// <summary>Compacts the events of one revision too. If that is the newest revision, an empty one follows it.</summary>
+    /// <summary>
+    /// Advances the compaction revision by one, so that the events of the current compaction revision are discarded too. If that is the
+    /// store's newest revision, an empty revision is added first.
+    /// </summary>
     public CommandResult CompactPast(ReadOnlyMemory<byte> request)
     {
         if (CompactionFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
@@ -89,7 +102,7 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         return revision > Compacted ? revision : 0;
     }
 
-    /// <summary>Frees a batch of versions, unless a command is unfinished.</summary>
+    /// <summary>Frees one batch of compacted versions, unless a command is still being applied.</summary>
     public void FreeBatch()
     {
         if (!current.IsUnfinished) Drop(DropsPerBatch);
@@ -99,7 +112,7 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
 
     public void OnStateReplaced() => _hasVersionsToDrop = true;
 
-    /// <summary>Keeps all versions for a snapshot that is being written. Any thread can end that, by calling the result once.</summary>
+    /// <summary>Suspends freeing while a snapshot is being written. To resume, call the returned action once, from any thread.</summary>
     public Action Postpone()
     {
         Interlocked.Increment(ref _captures);
@@ -133,16 +146,18 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         var dropped = Index.Compactor.Drop(oldest, limit);
 
         // Also free the values that were overwritten or deleted exactly at the compaction revision. Otherwise, compacting right after a
-        // large delete would free no space, and puts could be refused until the next compaction.
+        // large delete would free no space, and puts could be rejected until the next compaction.
         if (dropped < limit && (hasValueFiles || space.IsNearQuota)) dropped += Index.Compactor.DropBeforeOldest(limit - dropped);
         dropped += Index.Compactor.DropJournals(limit - dropped);
         _hasVersionsToDrop = dropped == limit || oldest < Compacted;
 
-        // The old view would keep the versions in memory.
+        // Invalidate the cached read view, which would otherwise keep the dropped versions in memory.
         if (dropped > 0) state.MarkChanged();
     }
 
-    /// <summary>Lets merges drop what is compacted. It keeps the versions that watches still need, unless space is short.</summary>
+    /// <summary>
+    /// Allows background merges to drop compacted versions, except those that watches still need while space is not short.
+    /// </summary>
     private void ReleaseToMerges()
     {
         var watches = state.Watches;
@@ -159,7 +174,10 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         state.MarkChanged();
     }
 
-    /// <summary>Returns the revision after which this share of the history lies. It assumes equal revisions, and reads no file.</summary>
+    /// <summary>
+    /// Estimates the oldest revision to keep so that the given fraction of the history remains. To avoid reading files, it assumes that all
+    /// revisions have the same size.
+    /// </summary>
     private long EstimateOldestWithin(double share)
     {
         var first = Math.Max(0, Index.MeasuredAt);

@@ -8,12 +8,17 @@ using ActorQuorum.StateMachine.Transactions;
 namespace ActorQuorum.StateMachine;
 
 /// <summary>
-/// The command that is being applied. Most commands end at once. Any other returns null and leaves a continuation here: it runs on another
-/// thread, waits for damaged data, or closes a large revision in steps. Readers see the previous state until the command is complete.
+/// Tracks the command that the <see cref="KeyValueStore"/> is applying, so that a slow command can be suspended and resumed.
 /// </summary>
+/// <remarks>
+/// Most commands complete synchronously. A command returns null and registers a continuation here in three cases: it is expensive or reads
+/// the disk, and so runs on another thread against a fork (a copy-on-write copy) of the key index; it is blocked until corrupt data is
+/// repaired; or it changed so many keys that its revision is closed in steps. The owner runs <see cref="BackgroundWork"/>, if any, and
+/// calls <see cref="Continue"/> until it gets a result. Readers see the previous state until then.
+/// </remarks>
 internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
 {
-    /// <summary>Other actors share the thread. A step of this many changes takes about two milliseconds.</summary>
+    /// <summary>Limits one step to about two milliseconds, because other actors share the thread.</summary>
     private const int ChangesPerStep = 2000;
 
     private const int Unavailable = 14;
@@ -26,7 +31,10 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     /// <summary>The budget for the response. Null if no caller is waiting for it.</summary>
     public MemoryBudget? AnswerMemory { get; set; }
 
-    /// <summary>Whether a blocked command is being tried without its answer. The effect of a command never depends on that.</summary>
+    /// <summary>
+    /// Whether a blocked command is being retried without building its response, which may be all that needs the corrupt value. This never
+    /// changes the command's effect.
+    /// </summary>
     public bool IsAnswerOmitted { get; set; }
 
     public bool IsUnfinished => _rest is not null;
@@ -34,23 +42,25 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     /// <summary>Work that must run once, on any thread, before the command continues. Usually null.</summary>
     public Action? BackgroundWork => _rest?.BackgroundWork;
 
-    /// <summary>The damaged value that the command needs, or null. Continuing tries the command again.</summary>
+    /// <summary>The corrupt value that blocks the command, or null. <see cref="Continue"/> retries the command.</summary>
     public StoredValue? BlockingValue => _rest?.Damage?.Value;
 
-    /// <summary>The damage in an index file that the command waits for, or null.</summary>
+    /// <summary>The corruption in an SSTable that blocks the command, or null.</summary>
     public IOException? IndexFailure => BlockingValue is null ? _rest?.Damage : null;
 
-    /// <summary>Whether no command is editing the index. A blocked one has changed nothing.</summary>
+    /// <summary>
+    /// Whether no command is in the middle of editing the index. A blocked command counts as idle, because it has changed nothing.
+    /// </summary>
     public bool IsIndexAtRest => _rest is null or { Damage: not null };
 
-    /// <summary>Whether the index has edits that readers cannot see yet. The command can then no longer be refused.</summary>
+    /// <summary>Whether the index has edits that readers cannot see yet, in which case the command can no longer be rejected.</summary>
     public bool HasChangedKeys => _rest is { HasChangedKeys: true };
 
     public PreparedWrite Prepared => new(state.Revision, state.Compacted.Horizon, state.Gaps, limits.AnswerBytes, UsableMemory);
 
     private MemoryBudget? UsableMemory => IsAnswerOmitted ? null : AnswerMemory;
 
-    /// <summary>Runs the continuation. Returns null if that has left another one.</summary>
+    /// <summary>Runs the continuation. Returns null if the command is still unfinished afterwards.</summary>
     public CommandResult? Continue()
     {
         var rest = _rest ?? throw new InvalidOperationException("No command is unfinished.");
@@ -61,9 +71,13 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     /// <summary>Drops the continuation of a command that has changed nothing, or whose state is being replaced.</summary>
     public void Abandon() => _rest = null;
 
-    /// <summary>Runs work that is expensive or reads the disk on another thread, and then goes on with its result.</summary>
-    /// <param name="work">Gets a fork of the index. It runs again if it meets damaged data.</param>
-    /// <param name="then">Runs on the store's thread.</param>
+    /// <summary>
+    /// Suspends the command until work that is expensive or reads the disk has run on another thread. Always returns null.
+    /// </summary>
+    /// <param name="work">
+    /// Receives a fork of the index. If it encounters corrupt data, the command is blocked and the work is retried later.
+    /// </param>
+    /// <param name="then">Continues the command with the work's result, on the store's thread.</param>
     public CommandResult? RunOnFork<T>(Func<PreparedWrite, KeyIndex, T> work, Func<T, CommandResult?> then)
     {
         state.KeepView();
@@ -87,7 +101,7 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
         }
     }
 
-    /// <summary>Like <see cref="RunOnFork"/>, for a write. The store adopts the edits of the fork.</summary>
+    /// <summary>Like <see cref="RunOnFork"/>, but the store afterwards adopts the edits that were made to the fork.</summary>
     public CommandResult? WriteOnFork(Func<PreparedWrite, KeyIndex, WriteOutcome> write) => RunOnFork(
         (prepared, fork) =>
         {
@@ -97,7 +111,7 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
         },
         written => Adopt(written.Fork, written.Outcome));
 
-    /// <summary>Lets a command that has changed nothing wait for the repair of a value or an index file.</summary>
+    /// <summary>Suspends a command that has changed nothing until a corrupt value or SSTable is repaired. Always returns null.</summary>
     public CommandResult? Block(ValueUnavailableException failure, Func<CommandResult?> retry)
     {
         if (failure.Problem != ValueProblem.Damaged)
@@ -115,7 +129,10 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
         return outcome.Answer.IsWritten || UsableMemory is null ? state.Answer(outcome.Answer.Bytes) : state.Refuse(Refusal.AnswerLost);
     }
 
-    /// <summary>Returns the result for the caller, who must not mistake an omitted answer for an empty one.</summary>
+    /// <summary>
+    /// Returns the result to send to the caller. If the response was omitted, that is an error saying that the command took effect, so that
+    /// the caller does not mistake it for an empty response.
+    /// </summary>
     public CommandResult End(CommandResult result)
     {
         var isLost = IsAnswerOmitted && result.IsSuccess;

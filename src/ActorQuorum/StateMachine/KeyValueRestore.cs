@@ -8,7 +8,15 @@ using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;
 
-/// <summary>Restores a store from a snapshot that <see cref="KeyValueCapture"/> wrote, and checks that the data is consistent.</summary>
+/// <summary>
+/// Rebuilds the state of a <see cref="KeyValueStore"/> from a snapshot that <see cref="KeyValueCapture"/> wrote, and validates it while
+/// reading.
+/// </summary>
+/// <remarks>
+/// A snapshot contains, in order: a header, the keys with their versions (or a list of SSTables that hold them), leases, users and roles,
+/// alarms, and the results remembered for deduplicating retries. Reading leaves the store untouched, and <see cref="Install"/> then
+/// replaces its state in one step.
+/// </remarks>
 internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) : IStateRestore
 {
     /// <summary>The first format with leases, users and alarms.</summary>
@@ -25,7 +33,10 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
 
     public void Read(ISnapshotSource source) => Read(source, StateHead.Read(source, store.Commands.SupportedLevel), import: null);
 
-    /// <summary>Reads the state after its head. With an import, the keys go to index files.</summary>
+    /// <summary>
+    /// Reads the part of the snapshot that follows its header. If <paramref name="import"/> is given, the keys are written to SSTables
+    /// instead of being kept in memory.
+    /// </summary>
     public void Read(ISnapshotSource source, StateHead head, IndexImport? import)
     {
         _head = head;

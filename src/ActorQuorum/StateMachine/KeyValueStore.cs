@@ -17,12 +17,15 @@ using ActorQuorum.StateMachine.Writes;
 namespace ActorQuorum.StateMachine;
 
 /// <summary>
-/// The key-value store, with etcd's revision semantics. A put increments the store's revision, and so does a delete that matches a key.
-/// A txn increments it once for all its writes. A deleted key keeps its history behind a tombstone.
+/// The replicated state machine: an MVCC key-value store with etcd's semantics, to which every member applies the committed Raft log. A put
+/// increments the store's revision, and so does a delete that matches a key. A transaction increments it once for all its writes. A deleted
+/// key keeps its history behind a tombstone.
 /// </summary>
 /// <remarks>
-/// This class checks what all commands have in common, and passes each to the part that applies it (docs/internals/state-machine.md).
-/// One thread applies commands, and any thread can read views.
+/// This class checks what all commands have in common (the cluster's feature level, duplicates, permissions and alarms), and then
+/// dispatches to the component that implements the command. The owner calls <see cref="Begin"/> for each entry, <see cref="Continue"/>
+/// while the command is unfinished, and then <see cref="Publish"/> and <see cref="Announce"/> to make the new state visible. One thread
+/// applies commands, and any thread can read the immutable <see cref="View"/>.
 /// </remarks>
 internal sealed class KeyValueStore
 {
@@ -33,7 +36,7 @@ internal sealed class KeyValueStore
     private bool _refusesWrite;
 
     /// <param name="answerLimitBytes">The maximum response size. It must be the same on all nodes, so only tests change it.</param>
-    /// <param name="processors">The processors for user-defined commands, or null.</param>
+    /// <param name="processors">The processors (user-defined command handlers), or null.</param>
     /// <param name="memory">The memory budget for responses. It is unlimited by default.</param>
     public KeyValueStore(
         long answerLimitBytes = KeyValueAnswer.SizeLimitBytes, ProcessorSet? processors = null, MemoryBudget? memory = null)
@@ -87,7 +90,7 @@ internal sealed class KeyValueStore
     /// <summary>The state after the last complete command. It is immutable, and any thread can read it.</summary>
     public KeyValueView View => _state.View;
 
-    /// <summary>The index, with the versions that will be dropped. It changes with the next command.</summary>
+    /// <summary>The mutable key index, including compacted versions that have not been freed yet. The next command changes it.</summary>
     public KeyIndex Index => _state.Index;
 
     public long Revision => _state.Revision;
@@ -100,7 +103,7 @@ internal sealed class KeyValueStore
     /// <summary>The cluster's feature level after the last applied entry. Any thread can read it.</summary>
     public int Level => _state.Level;
 
-    /// <summary>Applies a whole command on this thread.</summary>
+    /// <summary>Applies a command synchronously, running any background work on the calling thread.</summary>
     public CommandResult Apply(long index, ReadOnlyMemory<byte> command)
     {
         var result = Begin(index, command);
@@ -149,17 +152,23 @@ internal sealed class KeyValueStore
         return End(result);
     }
 
-    /// <summary>Ends a blocked command with an error. Only a sole member may do this, because others would apply it.</summary>
+    /// <summary>
+    /// Fails a command that is blocked on a corrupt value. This is safe only in a single-member cluster, because other members would apply
+    /// the command.
+    /// </summary>
     public CommandResult RefuseBlocked()
     {
         Current.Abandon();
         return End(_state.Refuse(Refusal.ValueLost));
     }
 
-    /// <summary>Refuses a write, whether or not this member could apply it. <see cref="Continue"/> finishes that.</summary>
+    /// <summary>
+    /// Rejects a write that needs a value which no member has any more, even if this member could apply it, and discards the lost values
+    /// instead. <see cref="Continue"/> completes the operation.
+    /// </summary>
     /// <param name="index">The log index of the command.</param>
-    /// <param name="command">The command. It may have begun, but no background work may be running.</param>
-    /// <param name="lost">The values that are given up in its place.</param>
+    /// <param name="command">The command. It may already have begun, but no background work may be running.</param>
+    /// <param name="lost">The key and revision of each lost value.</param>
     public CommandResult? Refuse(long index, ReadOnlyMemory<byte> command, IEnumerable<(byte[] Key, long Revision)> lost)
     {
         var hasBegun = Current.IsUnfinished;
@@ -174,7 +183,7 @@ internal sealed class KeyValueStore
         });
     }
 
-    /// <summary>Applies a committed level entry. The level never falls.</summary>
+    /// <summary>Applies a committed log entry that raises the cluster's feature level. The level never decreases.</summary>
     public void RaiseLevel(long index, int level)
     {
         if (level > Commands.SupportedLevel)
@@ -191,7 +200,10 @@ internal sealed class KeyValueStore
         };
     }
 
-    /// <summary>Call this method once the state is published. It wakes watches, and hands the new values over for writing.</summary>
+    /// <summary>
+    /// Wakes the watches and queues new large values for writing to value files. Call it after the result of <see cref="Publish"/> has
+    /// become visible to readers.
+    /// </summary>
     public void Announce()
     {
         Watches.Published = View.Keys;
@@ -216,7 +228,8 @@ internal sealed class KeyValueStore
 
     private CommandResult? Execute(long index, CommandKind kind, ReadOnlyMemory<byte> request, in Caller caller)
     {
-        // The checks below read no values. So a write that has met a lost value on one member would pass them on all.
+        // Rejecting here keeps the members consistent: the checks before this point read no values, so a write that reached a lost value on
+        // one member passes them on every member.
         if (_refusesWrite && KeyWrites.Handles(kind)) return _state.Refuse(Refusal.ValueLost);
 
         // Each command of a batch has its own caller.
@@ -274,8 +287,8 @@ internal sealed class KeyValueStore
     }
 
     /// <summary>
-    /// Stops the node, because a newer member may have applied the command. The initial level is an exception: its releases let
-    /// programs add any bytes to the log, and answered with an error. Their logs must still replay.
+    /// Throws in order to stop the node, because a member with a newer release may have applied the command. At the initial feature level
+    /// it returns an error instead, because those releases let applications append arbitrary bytes, and their logs must still replay.
     /// </summary>
     private CommandResult RefuseUnknown(long index, ReadOnlySpan<byte> command) => Level == FeatureLevel.Initial
         ? _state.Refuse(Refusal.UnknownCommand)

@@ -11,7 +11,12 @@ using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine;
 
-/// <summary>Applies the commands that change keys. A write that is large, or needs the disk, runs on a fork.</summary>
+/// <summary>Applies the <see cref="KeyValueStore"/> commands that change keys: puts, deletes, transactions and journal commands.</summary>
+/// <remarks>
+/// The store's thread must not block, so each write is first tried with disk reads forbidden. If it needs uncached data or is large, it
+/// runs on another thread against a fork (a copy-on-write copy) of the index. A null result means that the command is unfinished; see
+/// <see cref="CurrentCommand"/>.
+/// </remarks>
 internal sealed class KeyWrites(StoreState state, CurrentCommand current, ProcessorSet processors)
 {
     private const int MaxDirectDeletes = 16;
@@ -23,7 +28,10 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         kind is CommandKind.Put or CommandKind.PutBatch or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Process
         || Command.IsForJournal(kind);
 
-    /// <summary>Reads the keys of a small delete. Returns null if they are many, or very long.</summary>
+    /// <summary>
+    /// Lists the keys of a delete that is small enough to apply on the store's thread. Returns null if there are too many keys or they are
+    /// very long.
+    /// </summary>
     public static List<KeyVersion>? TryListFew(IEnumerable<KeyVersion> keys, int count)
     {
         if (count > MaxDirectDeletes) return null;
@@ -114,7 +122,10 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
             : current.Complete(current.Prepared.Apply(Index, fields));
     }
 
-    /// <summary>Executes a command from before feature level 11. A user's code must not run on the thread that the actors share.</summary>
+    /// <summary>
+    /// Executes a processor (a user-defined command handler) on this member, as feature levels below 11 require. It runs on a fork, because
+    /// user code must not run on the thread that the actors share.
+    /// </summary>
     private CommandResult? Process(long index, ReadOnlyMemory<byte> request)
     {
         if (ProcessFields.Read(request, out var fields) is { } malformed) return state.Refuse(malformed);
@@ -129,7 +140,7 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
     private Refusal? CheckShare(IKeyReader keys, ReadOnlyMemory<byte> txn) =>
         state.Level >= FeatureLevel.JournalClusters ? ShareGuard.CheckTxn(keys, txn) : null;
 
-    // The lambdas below have methods of their own. Otherwise each write would allocate their variables.
+    // The lambdas below are in separate methods, so that the fast path does not allocate their closures.
     private CommandResult? SearchOnFork(long index, PutBatch batch) =>
         current.RunOnFork((_, fork) => PutRun.FindReplaced(fork, batch), replaced => PutAll(index, batch, replaced));
 

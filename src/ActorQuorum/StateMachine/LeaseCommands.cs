@@ -6,7 +6,10 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine;
 
-/// <summary>Applies the commands that grant and remove leases, and collects their changes for the leader's clock.</summary>
+/// <summary>
+/// Applies the <see cref="KeyValueStore"/> commands that grant, revoke and expire leases. It also collects the resulting changes for the
+/// <see cref="LeaseClock"/>, with which the leader tracks the TTLs.
+/// </summary>
 internal sealed class LeaseCommands(StoreState state, CurrentCommand current, KeyWrites keys)
 {
     /// <summary>
@@ -27,7 +30,10 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
 
     public void OnStateReplaced() => _areReplaced = true;
 
-    /// <summary>Returns the changes that readers can see, once. Null if there are none.</summary>
+    /// <summary>
+    /// Removes and returns the collected changes of all completed commands, or null if there are none. After a snapshot was installed, the
+    /// result lists all leases.
+    /// </summary>
     public LeaseChanges? TakeChanges()
     {
         var count = current.IsUnfinished ? _earlierChanges : _changes.Count;
@@ -90,6 +96,9 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
         return Delete(expired);
     }
 
+    /// <summary>
+    /// Stores the remaining TTLs that the leader has reported, so that a new leader does not restart them from the full TTL.
+    /// </summary>
     public CommandResult RecordTimes(ReadOnlyMemory<byte> request)
     {
         if (!LeaseRequests.TryReadTimes(request, out var times)) return state.Refuse(Refusal.MalformedMessage);
@@ -99,7 +108,7 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
         return state.Answer();
     }
 
-    /// <summary>Gives each lease its whole time again.</summary>
+    /// <summary>Clears the recorded remaining times, so that every lease gets its full TTL again.</summary>
     public void ForgetTimes()
     {
         foreach (var lease in Leases.All.Where(lease => lease.RemainingMilliseconds > 0)) RecordTime(lease, 0);

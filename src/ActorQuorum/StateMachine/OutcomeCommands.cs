@@ -10,19 +10,28 @@ using ActorQuorum.StateMachine.Writes;
 namespace ActorQuorum.StateMachine;
 
 /// <summary>
-/// Applies what the leader's handlers wrote and answered (docs/internals/state-machine.md, "Processors"). It calls no handler. Each command
-/// has its own revision and result. As in <see cref="PutRun"/>, all reading happens first, so that nothing interrupts the writes.
+/// Applies the outcomes of processors to the <see cref="KeyValueStore"/>. A processor is a user-defined command handler that runs on the
+/// leader, which logs its outcome (its writes and its result), so no handler is called here.
 /// </summary>
+/// <remarks>
+/// Each command in a batch of outcomes gets its own revision and result, and is still checked for duplicates, permissions and alarms. All
+/// index reads happen first, so that a disk read cannot interrupt the writes halfway through the log entry.
+/// </remarks>
 internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, RetryCheck retries)
 {
     private (long Index, OutcomeBatch? Batch)? _read;
 
     public OutcomeParts Parts { get; } = new();
 
-    /// <summary>The results of the last batch. A command without one has had no effect, and must be evaluated again.</summary>
+    /// <summary>
+    /// The results of the last batch, by position. Null means that the command had no effect and must be evaluated again.
+    /// </summary>
     public CommandResult?[] Results { get; private set; } = [];
 
-    /// <summary>Returns the batch that the next entry completes, or null. It can be called before the entry is applied.</summary>
+    /// <summary>
+    /// Returns the batch that the log entry at <paramref name="index"/> completes, or null if more parts must follow. The result is cached,
+    /// so this can be called before the entry is applied.
+    /// </summary>
     public OutcomeBatch? Read(long index, ReadOnlyMemory<byte> request)
     {
         if (_read?.Index != index) _read = (index, Parts.Add(index, request));
@@ -49,7 +58,10 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
         return ApplyAll(index, batch, replaced);
     }
 
-    /// <summary>Returns the live version in the older runs for each write. Without such runs, the queue is empty.</summary>
+    /// <summary>
+    /// Returns, for each write, the live version that it replaces in the LSM layers below the memtable. The queue is empty if there are no
+    /// such layers.
+    /// </summary>
     private static Queue<KeyVersion?> FindReplaced(KeyIndex keys, OutcomeBatch batch) => keys.Older.IsEmpty
         ? []
         : new(batch.Outcomes.SelectMany(outcome => outcome.Writes).Select(write => keys.FindBelowTree(write.Key.Span)));
@@ -66,14 +78,14 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
             else retries.End(result);
             Results[position] = result;
 
-            // The later handlers have seen writes that did not happen.
+            // Stop, because the later handlers in this batch ran against writes that have not been applied.
             if (outcome.Writes.Count > 0 && (ownAnswer is not null || result is not { IsSuccess: true })) break;
         }
 
         return state.Answer();
     }
 
-    /// <summary>Returns the first result of a repeated command, or a refusal. Returns null if the command may take effect.</summary>
+    /// <summary>Returns the original result of a duplicate command, or a rejection. Returns null if the command may take effect.</summary>
     private CommandResult? Check(long index, ReadOnlyMemory<byte> command)
     {
         if (!Command.TryDecode(command, out var kind, out var request, out var caller)) return state.Refuse(Refusal.MalformedMessage);

@@ -4,13 +4,19 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine;
 
-/// <summary>A private copy of the keys on which handlers run in order. Nothing that they do reaches the store.</summary>
+/// <summary>
+/// A scratch copy of the key index on which processors (user-defined command handlers) run in sequence without affecting the store. The
+/// leader uses it to compute the outcomes that it logs, and followers use it to compare their own handlers with the logged outcomes.
+/// </summary>
 internal sealed class ProcessorDraft(KeyIndexRoot root, long revision, ProcessorSet processors)
 {
     private readonly KeyIndex _keys = KeyIndex.CreateDraft(root);
     private long _revision = revision;
 
-    /// <summary>Calls a handler, and keeps its writes for the next one. Returns the outcome without its command.</summary>
+    /// <summary>
+    /// Runs a handler and keeps its writes visible to the next handler. Returns its writes and result; the outcome's command field is left
+    /// empty.
+    /// </summary>
     /// <exception cref="Durability.Values.ValueUnavailableException">The handler needs data that cannot be read.</exception>
     public CommandOutcome Evaluate(in ProcessFields fields, long logIndex)
     {
@@ -32,8 +38,10 @@ internal sealed class ProcessorDraft(KeyIndexRoot root, long revision, Processor
         return outcome;
     }
 
-    /// <summary>Calls a handler, and returns whether it agrees with the log. The next handler sees the writes in the log.</summary>
     /// <inheritdoc cref="Evaluate"/>
+    /// <summary>
+    /// Runs a handler and returns whether its outcome equals the logged outcome. Either way, the next handler sees the logged writes.
+    /// </summary>
     public bool Compare(in ProcessFields fields, long logIndex, CommandOutcome logged)
     {
         var keysBefore = _keys.Freeze();
@@ -46,7 +54,7 @@ internal sealed class ProcessorDraft(KeyIndexRoot root, long revision, Processor
         return false;
     }
 
-    /// <summary>Makes the writes of an outcome without calling its handler.</summary>
+    /// <summary>Applies the writes of a logged outcome without running its handler.</summary>
     public void Adopt(CommandOutcome logged)
     {
         foreach (var write in logged.Writes)
@@ -58,7 +66,7 @@ internal sealed class ProcessorDraft(KeyIndexRoot root, long revision, Processor
         EndRevision();
     }
 
-    /// <summary>Nobody watches a draft, so it keeps no history.</summary>
+    /// <summary>Advances the revision if anything was written, and discards the history, because a draft has no watches.</summary>
     private void EndRevision()
     {
         if (_keys.History.Pending.Count > 0) _revision++;

@@ -9,9 +9,13 @@ using ActorQuorum.StateMachine.Writes;
 namespace ActorQuorum.StateMachine;
 
 /// <summary>
-/// Applies a <see cref="PutBatch"/>. Each put has the effect and the result that it would have in an entry of its own. A snapshot cannot
-/// be in the middle of an entry, so all reading happens first, in <see cref="FindReplaced"/>. Nothing can then interrupt the puts.
+/// Applies a <see cref="PutBatch"/>, a log entry that combines several independent puts. Each put has the same effect and result as in an
+/// entry of its own.
 /// </summary>
+/// <remarks>
+/// A snapshot cannot be taken in the middle of an entry, so the puts must not be interrupted by a disk read. All reads therefore happen
+/// beforehand, in <see cref="FindReplaced"/>. The response lists only the puts that failed or were duplicates.
+/// </remarks>
 internal struct PutRun(KeyIndex keys, AuthState auth, AlarmSet alarms, PastWrites writes, long revision)
 {
     private List<(int Position, CommandResult Result)>? _exceptions;
@@ -19,8 +23,11 @@ internal struct PutRun(KeyIndex keys, AuthState auth, AlarmSet alarms, PastWrite
 
     public long Revision { get; private set; } = revision;
 
-    /// <summary>Returns the live version in the older runs for each put. The array is empty if no put has one.</summary>
-    /// <exception cref="Durability.Values.ValueUnavailableException">A block of an index file is not available.</exception>
+    /// <summary>
+    /// Returns, for each put, the live version that it replaces in the LSM layers below the memtable. The array is empty if no put replaces
+    /// one.
+    /// </summary>
+    /// <exception cref="Durability.Values.ValueUnavailableException">A block of an SSTable is not available.</exception>
     public static KeyVersion?[] FindReplaced(KeyIndex keys, PutBatch batch)
     {
         KeyVersion?[] replaced = [];
@@ -53,7 +60,10 @@ internal struct PutRun(KeyIndex keys, AuthState auth, AlarmSet alarms, PastWrite
         return new(0, null, Revision, PutResults.Encode(_exceptions));
     }
 
-    /// <summary>Returns null if the put has made the next revision.</summary>
+    /// <summary>
+    /// Applies a put unless it is a duplicate. Returns null if the put created the next revision, and otherwise its error or its original
+    /// result.
+    /// </summary>
     private CommandResult? PutOnce(long index, in BatchedPut put, KeyVersion? replaced)
     {
         if (put.Number is null) return Put(put, replaced);

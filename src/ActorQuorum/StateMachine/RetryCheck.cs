@@ -6,16 +6,25 @@ using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;
 
-/// <summary>Gives a repeated write the result of its first attempt (dissertation §6.3).</summary>
+/// <summary>
+/// Deduplicates writes for the <see cref="KeyValueStore"/>: a retried write gets the result of its first attempt instead of being applied
+/// again (Raft dissertation §6.3). A write is identified by its sequence number in a client session, or by an idempotency key. The store
+/// calls <see cref="Begin"/> before it applies the write and <see cref="End"/> afterwards.
+/// </summary>
 internal sealed class RetryCheck(StoreState state, CurrentCommand current)
 {
-    /// <summary>A budget for small responses only. Followers build them too if the write can be retried.</summary>
+    /// <summary>
+    /// A budget that admits only small responses. Followers build these too, so that every member can respond to a retry.
+    /// </summary>
     private static readonly MemoryBudget s_smallAnswers = new(0);
 
     /// <summary>The current command and its log index, if its result must be remembered.</summary>
     private (WriteAttempt Attempt, long Index)? _first;
 
-    /// <summary>Returns the result of a command that was applied before, or whose number has expired. Any thread can call this.</summary>
+    /// <summary>
+    /// Returns the result of a command that was already applied, or an error if its sequence number has expired. Otherwise returns null.
+    /// Any thread can call this.
+    /// </summary>
     public CommandResult? FindEarlierResult(ReadOnlyMemory<byte> command)
     {
         var envelope = WriteEnvelope.Open(command, out _);
@@ -25,7 +34,7 @@ internal sealed class RetryCheck(StoreState state, CurrentCommand current)
             ?? (state.Writes.IsExpired(attempt) ? state.Refuse(Refusal.SessionExpired) : null);
     }
 
-    /// <summary>Returns null if the write must be applied.</summary>
+    /// <summary>Returns the original result of a duplicate, or a rejection. Returns null if the write must be applied.</summary>
     public CommandResult? Begin(long index, in WriteAttempt attempt, in Caller caller)
     {
         var writes = state.Writes;
@@ -36,14 +45,14 @@ internal sealed class RetryCheck(StoreState state, CurrentCommand current)
             return earlier;
         }
 
-        // These two errors are not remembered: the sender logs in, or opens a new session, and tries again.
+        // These errors are not remembered, because the sender retries after logging in or opening a new session.
         if ((writes.Check(attempt, index) ?? stranger) is { } refusal) return state.Refuse(refusal);
         _first = (attempt, index);
         current.AnswerMemory ??= s_smallAnswers;
         return attempt.Keyed is not null && writes.Keys.IsFull ? state.Refuse(Refusal.TooManyIdempotencyKeys) : null;
     }
 
-    /// <summary>Keeps the result of the current command, if that is a first attempt.</summary>
+    /// <summary>Remembers the result of the current command, if it is the first attempt of a write.</summary>
     public void End(CommandResult result)
     {
         if (_first is not var (attempt, index)) return;

@@ -6,21 +6,28 @@ using ActorQuorum.StateMachine.Merges;
 
 namespace ActorQuorum.StateMachine;
 
-/// <summary>Hands the state to the code that writes snapshots, index files and value files, and takes over the results of merges.</summary>
+/// <summary>
+/// Connects the <see cref="KeyValueStore"/> to its storage: it captures the state for snapshots, seals the memtable for flushing to an
+/// SSTable, queues large values for value files, and installs the results of background merges (LSM compactions).
+/// </summary>
 internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compactions compactions)
 {
-    /// <summary>An index below this part of <c>storage.index-memory</c> stays in memory, and its snapshots contain it.</summary>
+    /// <summary>
+    /// An index smaller than <c>storage.index-memory</c> divided by this number stays in memory, and is written into each snapshot.
+    /// </summary>
     public const int SmallIndexDivisor = 4;
 
     public IndexChanges IndexChanges { get; } = new();
 
-    /// <summary>The memory of the recent changes, relative to its limit. Zero if they cannot move to files.</summary>
-    /// <remarks>The versions of a long key share it in memory, but not in a file. So their size there counts too.</remarks>
+    /// <summary>The size of the memtable as a fraction of its limit, or zero if this store cannot use SSTables.</summary>
+    /// <remarks>
+    /// The versions of a long key share the key's bytes in memory but not in a file, so their size on disk is considered too.
+    /// </remarks>
     public double IndexFullness => state.Values is not { } values || state.Level < FeatureLevel.IndexFiles
         ? 0
         : (double)Math.Max(Index.TreeBytes.Keys, Index.History.WrittenBytes / 2) / values.Options.IndexMemoryBytes;
 
-    /// <summary>Whether the next snapshot is a list of files.</summary>
+    /// <summary>Whether the next snapshot should refer to SSTables instead of containing the keys.</summary>
     public bool WantsIndexFiles => Index.HasFiles || IndexFullness * SmallIndexDivisor >= 1;
 
     private KeyIndex Index => state.Index;
@@ -33,11 +40,13 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
         ? Capture(head => new FileListCapture(head, state.View.Index, state.AgreedIndex, state.Values, IndexChanges))
         : Capture();
 
-    /// <summary>Captures the state with other keys. The function gets the head of the current state.</summary>
+    /// <summary>
+    /// Captures the state, with the keys supplied by <paramref name="beginKeys"/>, which receives the snapshot header of the current state.
+    /// </summary>
     public KeyValueCapture Capture(Func<StateHead, IStateCapture> beginKeys) =>
         new(state.View, state.Writes.Capture(), beginKeys, compactions.Postpone());
 
-    /// <summary>Sets the recent changes aside for the next snapshot, which writes them to a file. The index must be at rest.</summary>
+    /// <summary>Freezes the memtable, so that the next snapshot flushes it to an SSTable. No command may be editing the index.</summary>
     public void SealIndex()
     {
         IndexChanges.ApplyTo(Index);
@@ -52,7 +61,10 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
         OnRunsChanged();
     }
 
-    /// <summary>Space is reclaimed by what the published state reaches. So a value goes to a file only when it is in that state.</summary>
+    /// <summary>
+    /// Queues new large values for writing. This waits until they are in the published state, because garbage collection frees whatever
+    /// that state does not reference.
+    /// </summary>
     public void OnPublished()
     {
         IndexChanges.OnPublished();

@@ -2,7 +2,9 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.StateMachine;
 
-/// <summary>The limits of a store.</summary>
+/// <summary>
+/// The size limits and quotas of a <see cref="KeyValueStore"/>. <see cref="StoreSpace"/> compares the store's size with them.
+/// </summary>
 /// <param name="answerBytes">The largest response. It must be the same on all nodes, so only tests change it.</param>
 /// <param name="memory">The budget for responses.</param>
 internal sealed class StoreLimits(long answerBytes, MemoryBudget memory)
@@ -11,16 +13,22 @@ internal sealed class StoreLimits(long answerBytes, MemoryBudget memory)
 
     public MemoryBudget Memory => memory;
 
-    /// <summary>The memory limit of the state. Once the state exceeds 75% of a limit, old versions are compacted to make room.</summary>
+    /// <summary>The memory limit of the state. Once the state exceeds 75% of a limit, old versions are compacted to free space.</summary>
     public long QuotaBytes { get; set; } = long.MaxValue;
 
-    /// <summary>Whether an operator has set the quota. Keys in index files then count, so that it depends only on the content.</summary>
+    /// <summary>
+    /// Whether an operator has configured the quota. If so, keys in SSTables count too, so that the usage depends only on the content and
+    /// not on where it is stored.
+    /// </summary>
     public bool IsQuotaFixed { get; set; } = true;
 
     /// <summary>The limit for the state together with its values on the disk.</summary>
     public long DiskQuotaBytes { get; set; } = long.MaxValue;
 
-    /// <summary>The quota of members that keep all values in memory. Until they are upgraded, the leader must compact for them.</summary>
+    /// <summary>
+    /// The quota of members whose older release keeps all values in memory. Until they are upgraded, the leader must compact to stay within
+    /// it.
+    /// </summary>
     public long FormerQuotaBytes { get; set; } = long.MaxValue;
 
     /// <summary>How much the values can grow before the disk is full. Null if it is not known.</summary>

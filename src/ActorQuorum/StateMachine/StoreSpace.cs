@@ -7,9 +7,13 @@ using ActorQuorum.StateMachine.Views;
 namespace ActorQuorum.StateMachine;
 
 /// <summary>
-/// Compares the size of the store with its limits. The leader enforces a quota before it appends a command. The store itself never refuses
-/// a command because of the quota, so all nodes apply the same commands, and a node can always reload its own state.
+/// Compares the size of the <see cref="KeyValueStore"/> with its memory and disk quotas, which determines how much history automatic
+/// compaction may keep.
 /// </summary>
+/// <remarks>
+/// The leader enforces a quota before it appends a command. The store itself never rejects a command because of a quota, so all nodes apply
+/// the same commands, and a node can always reload its own state.
+/// </remarks>
 internal sealed class StoreSpace(StoreState state, StoreLimits limits)
 {
     public const int LeaseBytes = 250;
@@ -36,10 +40,10 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
     private Quota MemoryQuota =>
         CountsAllKeys ? new(limits.QuotaBytes, SizeBytes, Sizes.TotalBytes, Sizes.LatestBytes) : new(limits.QuotaBytes, 0, 0, 0);
 
-    /// <summary>A full disk is no reason to give up less history than this: 16 MiB by default.</summary>
+    /// <summary>A filling disk triggers a compaction only if the history is at least this large (16 MiB by default).</summary>
     private long MinDiskGainBytes => state.Values?.Options.FileBytes / 4 ?? long.MaxValue;
 
-    /// <summary>While the keys are in memory, a disk that fills up acts like a lower quota.</summary>
+    /// <summary>The quota for keys and values together. While the keys are in memory, a disk that is filling up lowers it.</summary>
     private Quota DiskQuota
     {
         get
@@ -53,14 +57,17 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
         }
     }
 
-    /// <summary>The disk as a quota for a store with index files, by their real size. Null if it is no reason to compact.</summary>
+    /// <summary>
+    /// For a store with SSTables, the free disk space expressed as a quota on the real file sizes. Null if the disk gives no reason to
+    /// compact.
+    /// </summary>
     private Quota? FileQuota
     {
         get
         {
             if (!Index.HasFiles || limits.DiskRoomBytes is not { } roomBytes) return null;
 
-            // The member that lacks space may be another one.
+            // The NOSPACE alarm may come from another member, whose disk is full even though this one is not.
             if (!state.Alarms.IsEmpty && state.Alarms.Raised.Any(static alarm => alarm.Type == AlarmType.Nospace)) roomBytes = 0;
             var index = Index.Current;
             var sizeBytes = index.StoredKeyBytes + index.Sizes.DiskBytes;
@@ -69,7 +76,7 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
             var historyBytes = Math.Max(use.HistoryBytes, index.Sizes.History.Keys) + index.Sizes.History.Values;
             var keptBytes = sizeBytes - use.GarbageBytes;
 
-            // Garbage counts as room only while some is left. Otherwise the next merge must free the history too.
+            // Garbage counts as free space only while the disk is not full. On a full disk, the next merge must free history too.
             var limitBytes = roomBytes > 0 ? sizeBytes + roomBytes : keptBytes;
             return historyBytes < MinDiskGainBytes ? null : new(limitBytes, keptBytes, keptBytes, keptBytes - historyBytes);
         }

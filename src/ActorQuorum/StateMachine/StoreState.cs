@@ -11,7 +11,10 @@ using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;
 
-/// <summary>The replicated state, which the parts of a <see cref="KeyValueStore"/> change, and the view of it that readers get.</summary>
+/// <summary>
+/// The mutable replicated state (keys, revision, users, alarms and remembered write results) that the components of a
+/// <see cref="KeyValueStore"/> share. It also creates and caches the immutable view that readers get.
+/// </summary>
 internal sealed class StoreState
 {
     private readonly StoreLimits _limits;
@@ -51,12 +54,15 @@ internal sealed class StoreState
     /// <summary>Where large values are written. Null keeps them in memory.</summary>
     public ValueStore? Values { get; private set; }
 
-    /// <summary>The state at the last call of <see cref="MarkChanged"/>. A command calls that only when it is complete.</summary>
+    /// <summary>
+    /// An immutable view of the state, cached until <see cref="MarkChanged"/> is called. A command calls that method only once it is
+    /// complete.
+    /// </summary>
     public KeyValueView View => _view ??= CreateView();
 
     public void MarkChanged() => _view = null;
 
-    /// <summary>Creates the view now, so that it does not show the edits of the command that follows.</summary>
+    /// <summary>Creates and caches the view immediately, so that it does not include the edits of the command that follows.</summary>
     public void KeepView() => _view = View;
 
     /// <summary>Closes the revision in progress.</summary>
@@ -113,7 +119,7 @@ internal sealed class StoreState
         ShowWatches();
     }
 
-    /// <summary>Call this when the index has a new history or other runs.</summary>
+    /// <summary>Points the watches at the current index. Call it whenever the index's history or LSM layers have been replaced.</summary>
     public void ShowWatches() => Watches.ReplaceSource(Index.History, Compacted, Index.Older);
 
     public CommandResult Answer(ReadOnlyMemory<byte> payload = default) => new(0, null, Revision, payload);
@@ -131,7 +137,7 @@ internal sealed class StoreState
     };
 }
 
-/// <summary>A state that replaces the store's own.</summary>
+/// <summary>The state read from a snapshot, ready to replace the state of the store.</summary>
 internal sealed record RestoredState(KeyIndex Index, long Revision, long Compacted, AuthState Auth, AlarmSet Alarms, int Level)
 {
     public PastWrites Writes { get; init; } = new();

@@ -6,7 +6,13 @@ using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine;
 
-/// <summary>Gets past values that no member has any more (docs/internals/storage.md, "Damage").</summary>
+/// <summary>
+/// Applies the commands that discard lost values, which are values that are corrupt on every member and so cannot be repaired.
+/// </summary>
+/// <remarks>
+/// Any request that needs such a value would fail or block forever. The store therefore deletes each key whose newest version is lost, and
+/// compacts the history until no lost version is readable.
+/// </remarks>
 internal sealed class ValueLosses(StoreState state, CurrentCommand current, Compactions compactions)
 {
     public CommandResult? GiveUp(long index, ReadOnlyMemory<byte> request)
@@ -20,9 +26,9 @@ internal sealed class ValueLosses(StoreState state, CurrentCommand current, Comp
         });
     }
 
-    /// <summary>Gives up values in the place of a write.</summary>
-    /// <param name="values">The values.</param>
-    /// <param name="refuse">Ends the write.</param>
+    /// <summary>Discards lost values instead of applying the write that needs them.</summary>
+    /// <param name="values">The key and revision of each lost value.</param>
+    /// <param name="refuse">Completes the write with an error.</param>
     public CommandResult? GiveUpInstead(IEnumerable<(byte[] Key, long Revision)> values, Func<CommandResult?> refuse) =>
         Find(values, losses =>
         {
@@ -51,8 +57,8 @@ internal sealed class ValueLosses(StoreState state, CurrentCommand current, Comp
         current.RunOnFork((before, fork) => Find(values, fork, before), then);
 
     /// <summary>
-    /// Makes versions unreadable: it deletes the keys that still have them, and compacts the history just far enough. Versions that are
-    /// already unreadable are not found, so a repetition changes nothing.
+    /// Makes the lost versions unreadable by deleting the keys whose newest version is lost, and compacting the history just far enough.
+    /// This is idempotent, because versions that are already unreadable are not found again.
     /// </summary>
     private void Remove(Losses losses)
     {

@@ -10,25 +10,34 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Acts when another cluster counts this node as a member. It stops a node that has founded its own cluster by accident. Any other node
-/// only reports a problem, because the mistake can be the sender's (docs/internals/protocols.md, "A second cluster").
+/// Detects a <i>claim</i>: a Raft message from a foreign cluster that counts this node as one of its members. The
+/// <see cref="ElectionActor"/> shows it all incoming messages.
 /// </summary>
+/// <remarks>
+/// The typical cause is a member that lost its data directory and bootstrapped a new cluster by accident. This class stops such a node, to
+/// prevent a split brain. Any other node only reports <see cref="ProblemKind.OtherCluster"/>, because the mistake may be the sender's
+/// (docs/internals/protocols.md, "A second cluster").
+/// </remarks>
 internal sealed class ClaimWatch(ActorHost context, Replica node, RaftCore core)
 {
     private const string Remedy = "If the other cluster is obsolete, stop its nodes. "
         + "Otherwise remove this member from that cluster, or correct the member's address there (docs/reference/recovery.md).";
 
-    /// <summary>After this time, a forgotten machine that returns is more likely than an accident that nobody has noticed.</summary>
+    /// <summary>
+    /// A cluster older than this is presumed intentional: a claim then more likely comes from a forgotten machine that has returned.
+    /// </summary>
     private static readonly TimeSpan s_probation = TimeSpan.FromHours(1);
 
     private static readonly TimeSpan s_problemTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>Until then, the node's own cluster may still answer its introduction.</summary>
+    /// <summary>
+    /// The end of the startup grace period, during which the node's own cluster may still respond to its introduction message.
+    /// </summary>
     private readonly TimeSpan _introducedAt = context.Now + TimeSpan.FromSeconds(2);
 
     private TimeSpan? _lastClaim;
 
-    /// <summary>The id that this node has in a cluster to which etcdctl has added it.</summary>
+    /// <summary>The member ID that this node has in a cluster to which etcdctl has added it, which is computed without a name.</summary>
     private MemberId UnnamedId => ClusterIdentity.ComputeMemberId(node.Options.ClusterName, "", node.View.Status.Self.PeerAddress);
 
     public void OnAccepted(RaftMessage message)
@@ -56,7 +65,8 @@ internal sealed class ClaimWatch(ActorHost context, Replica node, RaftCore core)
         if (IsFoundedByAccident(claim)) throw Stop(sender);
         var description = $"{sender} belongs to another cluster, which counts {node.Name} as a member.";
 
-        // This node would wait for ever, and answer serializable reads from an empty store. Its directory can still join.
+        // This node would wait forever for the other initial members, and serve serializable reads from an empty store. Stop it while its
+        // data directory can still join the other cluster.
         if (claim is Heartbeat && !core.UnknownFounders.IsEmpty && !node.Storage.IsRebuilt && context.Now >= _introducedAt)
             throw new DataDirectoryException($"{description} {node.Name} has no data, so start it {ClaimNote.JoinAdvice}.");
         var isReported = _lastClaim is not null;
@@ -68,10 +78,10 @@ internal sealed class ClaimWatch(ActorHost context, Replica node, RaftCore core)
 
     private bool IsFoundedByAccident(RaftMessage claim)
     {
-        // A sender with the name of a member belongs to a separate cluster from a copied configuration.
+        // A sender that has the ID of one of our members belongs to a separate cluster that was started from a copy of the configuration.
         if (node.Storage.IsRebuilt || !core.IsAsFounded || core.Membership.Find(claim.From) is not null) return false;
 
-        // A node that nobody has used yet has nothing to lose, so this case needs no clock.
+        // A node that has never been written to has nothing to lose, so it stops regardless of its age.
         var isAlone = core.Membership.Members.Length == 1;
         if (isAlone && node.Storage.RecoveredIndex == 0 && node.View.State.View.Revision <= 1) return true;
 
@@ -79,11 +89,15 @@ internal sealed class ClaimWatch(ActorHost context, Replica node, RaftCore core)
         if (node.Storage.Incarnation <= earlier) return false;
         var isYoung = Incarnations.GetAge(node.Storage.Incarnation, context.Time) < s_probation;
 
-        // Only a leader speaks for a quorum. One leftover member must not stop several that were founded again on purpose.
+        // Only a leader's heartbeat proves that the other cluster has a quorum. A single leftover member must not stop several nodes that
+        // were bootstrapped again on purpose.
         return isAlone ? claim is Heartbeat || isYoung : claim is Heartbeat && isYoung;
     }
 
-    /// <summary>The note is written on the actor's thread, so that it exists before the process can end.</summary>
+    /// <summary>
+    /// Writes the marker file and returns the exception that stops the node. The write is synchronous, so that it precedes the process
+    /// exit.
+    /// </summary>
     private DataDirectoryException Stop(string sender)
     {
         var text = $"{node.Name} started without data and bootstrapped a new cluster, but the cluster of {sender} counts it as a member.";

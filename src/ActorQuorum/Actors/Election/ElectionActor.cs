@@ -11,7 +11,18 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Election;
 
-/// <summary>Runs the Raft core. Passes inputs to it, and once per turn publishes its status and carries out its effects.</summary>
+/// <summary>
+/// The actor that drives the <see cref="RaftCore"/>, a state machine without I/O that implements both leader election and log replication.
+/// </summary>
+/// <remarks>
+/// Like the <c>Ready</c> loop of etcd's raft library, it works in turns (batches of mailbox messages, see <see cref="TurnActor"/>):
+/// <list type="number">
+/// <item><see cref="Handle"/> feeds peer messages, proposals and ticks to the core.</item>
+/// <item><see cref="EndTurn"/> publishes the core's status and sends its messages to the peers.</item>
+/// <item>It then passes log writes and committed entries to the <see cref="StorageActor"/>, snapshot transfers to the
+/// <see cref="UpkeepActor"/>, and confirmed reads and rejected proposals to the <see cref="NodeActor"/>.</item>
+/// </list>
+/// </remarks>
 internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore core, HandlerThread? handlers = null)
     : TurnActor(context, node.Options.Limits.TurnMessages)
 {
@@ -41,13 +52,14 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     /// <summary>The current time minus the skipped ticks, so that an idle node's sleep does not count as a pause.</summary>
     private TimeSpan TickedTime => _context.Now - _context.SkippedTime;
 
+    /// <summary>Tests whether the network latency to a member is low or unknown.</summary>
     private Func<MemberId, bool> IsNear => field ??= member => !(node.Tally.FindPeer(member)?.Distance >= Round.FarTime);
 
     private ProcessorGate? Gate => handlers is null ? null : field ??= new(_context, node, core, handlers, Append);
 
     protected override void Handle(object message)
     {
-        // The published index can include a snapshot that the core has not heard of yet.
+        // The published applied index can be ahead because of an installed snapshot that the core has not been notified of yet.
         var applied = Math.Min(node.View.State.AppliedIndex, _lastSentToApply);
         if (applied > core.AppliedIndex) Step(new Applied(applied));
         switch (message)
@@ -93,7 +105,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         Gate?.MoveRefusalsTo(effects.Refused);
         var before = node.View.Core;
 
-        // Publish before anything is sent. A forwarded read must never state an older term than a vote that was already sent.
+        // Publish the status before sending anything, because a forwarded read must never carry an older term than a vote already sent.
         var status = Publish(effects);
         _messages.Sent(effects);
         _room.EndTurn(status.LastIndex);
@@ -114,7 +126,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         SendToNodeActor(effects, before, status);
         foreach (var change in effects.RoleChanges)
         {
-            // A node that is starting pauses often, and its first election needs no explanation.
+            // Do not blame a process pause for the first election, because a starting node pauses often.
             _roles.Write(change, _hasHadLeader ? _pauses.Describe(TickedTime) : null);
             _hasHadLeader |= !change.Leader.IsNone;
             _priorities.OnRoleChange(change);
@@ -197,7 +209,9 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         peer?.RecordSend(wasSent);
     }
 
-    /// <summary>Orders the repair only if all voters are still reachable. A voter may have crashed since reporting its hash.</summary>
+    /// <summary>
+    /// Orders a diverged member to repair its state, but only if all voters are healthy. A voter may have crashed since reporting its hash.
+    /// </summary>
     private void Repair(RepairMember repair)
     {
         if (core.AreAllVotersHealthy(_context.Now)) node.Peers.Send(repair.Member, new DigestMismatch(repair.CheckNumber));

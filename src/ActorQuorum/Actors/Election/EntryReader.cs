@@ -9,8 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Reads the entries that the core no longer has in memory. It has its own thread, so that it delays neither the actors nor a flush.
-/// The state machine and each follower have at most one read in the queue.
+/// Reads entries from the write-ahead log that the Raft core no longer has in memory, and sends them to the <see cref="ElectionActor"/>. It
+/// has its own thread, so that it delays neither the actors nor a flush. The queue is bounded, because the state machine and each follower
+/// have at most one read pending.
 /// </summary>
 internal sealed class EntryReader(ActorHost context, Replica node)
 {
@@ -36,7 +37,9 @@ internal sealed class EntryReader(ActorHost context, Replica node)
         _thread.Run(() => entries = Read(read), static () => { }, () => context.Election.Tell(new EntriesRead(read.Reader, entries)));
     }
 
-    /// <summary>Damage stops the node only if it has not applied the entry yet. Otherwise a snapshot can replace the entry.</summary>
+    /// <summary>
+    /// Reads the entries. Corruption stops the node only if the entry is not applied yet, because otherwise a snapshot can replace it.
+    /// </summary>
     private ImmutableArray<Entry> Read(LogRead read)
     {
         try

@@ -8,12 +8,14 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Handles a leader that lacks committed entries, which Raft rules out (§5.4) unless disks were rolled back. The ElectionActor calls it
-/// before the core sees an input, so that a member stops with its log and term unchanged.
+/// Stops this member when a leader's log conflicts with entries that the member has committed (a forked history). Raft's Leader
+/// Completeness property (§5.4) rules this out, unless disks were rolled back. The <see cref="ElectionActor"/> calls it before the Raft
+/// core sees an input, so that the member stops with its log and term unchanged.
 /// </summary>
 /// <remarks>
-/// If the member's state has writes that the leader contradicts, it may hold their last copy, so it stops and leaves a
-/// <see cref="StopMarker"/>. After a restart, the state is that of the snapshot, and a leader can replace later entries as usual.
+/// If the conflicting entries contain writes, this member may hold their last copy, so it leaves a <see cref="StopMarker"/> that keeps it
+/// stopped until an operator decides. Otherwise a restart is enough: the state is then that of the snapshot, and a leader can replace later
+/// entries as usual.
 /// </remarks>
 internal sealed class ForkGuard(Replica node, RaftCore core)
 {
@@ -37,7 +39,7 @@ internal sealed class ForkGuard(Replica node, RaftCore core)
         }
     }
 
-    /// <summary>Discards the noted revisions of the entries that this turn replaces, before the log changes on the disk.</summary>
+    /// <summary>Discards the recorded revisions of the entries that the core is replacing, before the log changes on disk.</summary>
     public void EndTurn(Effects effects)
     {
         if (effects.Persist is { TruncateFrom: > 0 } persist) OnReplacing(persist.TruncateFrom);
@@ -55,7 +57,9 @@ internal sealed class ForkGuard(Replica node, RaftCore core)
     private bool IsAccepted(long term, ulong founding) =>
         term >= core.Term && (founding == 0 || core.ProvenFounding == 0 || founding == core.ProvenFounding);
 
-    /// <summary>Checks a leader that has an entry of <paramref name="entryTerm"/> at the index. A term of zero is unknown.</summary>
+    /// <summary>
+    /// Checks a leader whose entry at <paramref name="index"/> has <paramref name="entryTerm"/>, which is zero if unknown.
+    /// </summary>
     private void CheckLeader(MemberId leader, long term, long index, long entryTerm)
     {
         if (entryTerm > 0 && Contradicts(index, entryTerm) && HasWritesFrom(Math.Min(index, core.CommitIndex))) throw Halt(leader);
@@ -78,14 +82,19 @@ internal sealed class ForkGuard(Replica node, RaftCore core)
         }
     }
 
-    /// <summary>Terms never fall along a log, so an index outside the committed part of the log can show a conflict too.</summary>
+    /// <summary>
+    /// Returns whether an entry with this index and term conflicts with the committed log. Terms never decrease along a log, so an index
+    /// before or after the committed part can reveal a conflict too.
+    /// </summary>
     private bool Contradicts(long index, long term)
     {
         if (index < core.Log.BaseIndex) return term > core.Log.BaseTerm;
         return index > core.CommitIndex ? term < core.Log.TermAt(core.CommitIndex) : term != core.Log.TermAt(index);
     }
 
-    /// <summary>Entries that are in a snapshot or only on the disk count as writes.</summary>
+    /// <summary>
+    /// Returns whether the committed entries from this index on contain commands. Entries that are not in memory are assumed to.
+    /// </summary>
     private bool HasWritesFrom(long index)
     {
         if (index < core.Log.FirstLoadedIndex || index <= node.Snapshots?.Newest?.Header.Index) return true;
@@ -99,7 +108,9 @@ internal sealed class ForkGuard(Replica node, RaftCore core)
         $"The log of the leader {node.NameOf(leader)} conflicts with entries that {node.Name} has committed, "
         + "probably because members were started from old disks or directories.";
 
-    /// <summary>The marker is written on the actor's thread, so that it exists before the process can end.</summary>
+    /// <summary>
+    /// Writes the stop marker and returns the exception to throw. The write is synchronous, so that it precedes the process exit.
+    /// </summary>
     private HistoryForkedException Halt(MemberId leader)
     {
         if (node.Snapshots is not { Files: var files }) return new(Describe(leader));

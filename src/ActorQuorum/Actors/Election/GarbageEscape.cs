@@ -8,12 +8,21 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Gets the leader's snapshot for a follower that has no room to free its garbage. A follower may delete its files for a snapshot only
-/// while it is behind a majority. So it drops entries on purpose, as long as the others commit without it.
+/// Frees a follower from a deadlock: its disk is full of obsolete data, but the merge that would reclaim the space needs free space itself.
+/// The way out is to replace its files with the leader's snapshot. <see cref="LogRoom"/> consults this class for each <c>AppendEntries</c>
+/// with new entries.
 /// </summary>
+/// <remarks>
+/// A follower may safely delete its files for a snapshot only while it is behind a majority, so it falls behind on purpose:
+/// <list type="number">
+/// <item>It drops the leader's new entries.</item>
+/// <item>When the others have committed a dropped entry, it requests a snapshot, with exponential backoff.</item>
+/// <item>If commits stop, the cluster may need this member, so it accepts entries again and retries later.</item>
+/// </list>
+/// </remarks>
 internal sealed class GarbageEscape(Replica node)
 {
-    /// <summary>How long it waits for each commit after the first. The cluster may be idle, or may have lost a member.</summary>
+    /// <summary>How long to wait for each commit after the first. The cluster may be idle, or may have lost a member.</summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(8);
 
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(15);
@@ -22,7 +31,9 @@ internal sealed class GarbageEscape(Replica node)
     private Attempt? _attempt;
     private TimeSpan _nextAttempt;
 
-    /// <summary>The others must commit the first dropped entry within this time. Otherwise they need this member.</summary>
+    /// <summary>
+    /// The time within which the other members must commit the first dropped entry. If they do not, the quorum needs this member.
+    /// </summary>
     private TimeSpan TrialTime => node.Options.Election.Timeout;
 
     private bool IsBlocked => node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;

@@ -8,8 +8,14 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Tells the StorageActor about the commands in the log that refuse an earlier entry. A blocked state machine would never reach them.
+/// Tracks the discard commands in the Raft log for the <see cref="ElectionActor"/>, and reports them to the <see cref="StorageActor"/>
+/// ahead of log order.
 /// </summary>
+/// <remarks>
+/// When every member has lost a value, the state machine blocks at the first entry that needs the value. An operator then runs <c>aq
+/// give-up</c>, which appends a <see cref="GiveUpCommand"/> that discards the value and rejects the blocked entry. A blocked state machine
+/// would never reach that later command by itself.
+/// </remarks>
 internal sealed class GiveUpTracker(ActorHost context, Replica node, RaftCore core)
 {
     private readonly List<long> _proposedInTurn = [];
@@ -17,8 +23,8 @@ internal sealed class GiveUpTracker(ActorHost context, Replica node, RaftCore co
     private ImmutableArray<LoggedGiveUp> _told = [];
 
     /// <summary>
-    /// Lets a command refuse an entry only if this node has not applied it, and no other command refuses it. So the leader can always
-    /// reach the state that the command asks for. Otherwise the command only gives up its values.
+    /// Adjusts a proposed discard command so that the leader can always carry it out. It may reject an entry only if this node has not
+    /// applied the entry and no other command rejects it. Otherwise it is rewritten to only discard its values.
     /// </summary>
     public Propose Admit(Propose propose)
     {
@@ -29,7 +35,9 @@ internal sealed class GiveUpTracker(ActorHost context, Replica node, RaftCore co
         return isOpen ? propose : propose with { Payload = (command with { BlockedIndex = 0 }).Encode() };
     }
 
-    /// <summary>Call this before the turn's entries are sent to the state machine.</summary>
+    /// <summary>
+    /// Reports changes to the pending commands. Call this method before newly committed entries are sent to the state machine.
+    /// </summary>
     public void EndTurn(Effects effects)
     {
         _proposedInTurn.Clear();
@@ -39,7 +47,9 @@ internal sealed class GiveUpTracker(ActorHost context, Replica node, RaftCore co
                 logged = logged.Add(added);
         if (logged.IsEmpty) return;
         _logged = [.. logged.Where(IsPending).Select(each => IsNewlyCommitted(each) ? each with { IsCommitted = true } : each)];
-        if (!_logged.SequenceEqual(_told)) context.Storage.Tell(new GiveUpsChanged(_told = _logged));
+        if (_logged.SequenceEqual(_told)) return;
+        _told = _logged;
+        context.Storage.Tell(new GiveUpsChanged(_logged));
     }
 
     // These two are separate methods, because a lambda in their callers would be allocated for every command.
@@ -51,7 +61,10 @@ internal sealed class GiveUpTracker(ActorHost context, Replica node, RaftCore co
     private bool IsNewlyCommitted(LoggedGiveUp logged) =>
         !logged.IsCommitted && logged.Index > core.Log.BaseIndex && logged.Index <= core.CommitIndex;
 
-    /// <summary>If a snapshot has replaced the entry, it counts until that snapshot is installed.</summary>
+    /// <summary>
+    /// Returns whether the command is still to be applied. An entry that a snapshot has replaced is pending until that snapshot is
+    /// installed.
+    /// </summary>
     private bool IsPending(LoggedGiveUp logged) => logged.Index > node.View.State.AppliedIndex
         && (logged.Index <= core.Log.BaseIndex || (logged.Index <= core.Log.LastIndex && core.Log.TermAt(logged.Index) == logged.Term));
 }

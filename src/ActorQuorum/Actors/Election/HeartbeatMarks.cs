@@ -5,7 +5,11 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Actors.Election;
 
-/// <summary>Adds the leader's revision to its regular heartbeats. Those that confirm reads in between go without it.</summary>
+/// <summary>
+/// Adds the leader's applied index and store revision to its heartbeats, so that followers can detect that their state has diverged. Each
+/// follower gets them at most twice per heartbeat interval, so most of the extra heartbeats for ReadIndex go without. The
+/// <see cref="ElectionActor"/> uses it.
+/// </summary>
 internal sealed class HeartbeatMarks(Replica node, RaftCore core)
 {
     private readonly Dictionary<MemberId, TimeSpan> _dueAt = [];

@@ -3,7 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election;
 
-/// <summary>Logs why a node cannot vote yet. Otherwise a first start with a missing member would seem to hang.</summary>
+/// <summary>
+/// Logs periodically why a node cannot vote yet: it is waiting for the other initial members, or for the cluster to accept its new data
+/// directory. Without these lines, the node would seem to hang. The <see cref="ElectionActor"/> calls it on each tick.
+/// </summary>
 internal sealed class IdentityLog(ILogger logger, string self, Func<MemberId, string> nameOf)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);

@@ -4,20 +4,23 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Reports connected followers that lack entries which were committed long ago, and this node if it has not applied such entries. The lag
-/// is a time, because a number of entries means little without the load.
+/// Reports replication lag to the operator: connected followers that lack entries committed more than <see cref="MaxLag"/> ago, and this
+/// node itself if it has not applied entries of that age. Lag is measured in time, because the meaning of an entry count depends on the
+/// load. The <see cref="ElectionActor"/> calls it on each tick.
 /// </summary>
 internal sealed class LagWatch(Replica node)
 {
     public static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(15);
 
-    /// <summary>A follower that has been silent for longer is down, and the reports about connections cover it.</summary>
+    /// <summary>
+    /// A follower that has been silent for longer counts as down rather than lagging, and is reported as a connection problem instead.
+    /// </summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     private readonly TrailingIndex _committed = new(MaxLag, 0);
 
-    /// <summary>When each follower last had all old entries, or was down. A follower that returns gets time to catch up.</summary>
+    /// <summary>When each follower was last caught up or down. Counting from then gives a returning follower time to catch up.</summary>
     private Dictionary<MemberId, TimeSpan> _notBehindAt = [];
     private TimeSpan _nextAt;
 

@@ -8,22 +8,29 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Drops the leader's entries while the disk has no room for them, because a failed write to the log would stop the node. The leader sends
-/// them again, as after any lost message. If the cluster needs this node, small messages pass, because they may be the deletes that free
-/// space. If no room appears, the node asks for a snapshot, because the log can pass through larger states than the current one.
+/// Protects a follower with a nearly full disk, where a failed write to the log would stop the node. The <see cref="ElectionActor"/> asks
+/// it before passing an <c>AppendEntries</c> to the Raft core.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Entries that do not fit are dropped. The leader resends them, as after any lost message.</item>
+/// <item>If the quorum needs this node, small messages are still accepted, because they may be the deletes that free space.</item>
+/// <item>If no space becomes free, the node requests a snapshot, because replaying the log can pass through states that are larger than the
+/// leader's current one.</item>
+/// </list>
+/// </remarks>
 internal sealed class LogRoom(ActorHost context, Replica node)
 {
     private const int SmallBytes = 96 << 10;
 
-    /// <summary>The room that stays for small messages.</summary>
+    /// <summary>The most disk space that is kept free for small messages.</summary>
     private const int MaxKeptBytes = 4 << 20;
 
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(15);
 
     private readonly GarbageEscape _escape = new(node);
 
-    /// <summary>The bytes accepted in this turn. They have not reached the disk's account yet.</summary>
+    /// <summary>The bytes accepted in the actor's current mailbox batch, which the disk budget does not include yet.</summary>
     private long _acceptedBytes;
     private long _droppedIndex;
     private TimeSpan _askAt;
@@ -35,7 +42,7 @@ internal sealed class LogRoom(ActorHost context, Replica node)
         var sizeBytes = 0L;
         foreach (var entry in append.Entries) sizeBytes += entry.SizeBytes;
 
-        // Committed entries can wait for a snapshot that trims a long log, and that snapshot needs half of the reserve.
+        // Committed entries can wait until a snapshot has trimmed a long log, and writing that snapshot needs half of the reserve.
         var quarterBytes = node.Options.Log.ReserveBytes / 4;
         var isSpare = node.IsFullAndSpare(node.Self);
         var canWait = isSpare || (last.Index <= append.CommitIndex && node.View.LogSizeBytes > disk.LogBytes);
@@ -54,7 +61,11 @@ internal sealed class LogRoom(ActorHost context, Replica node)
         }
 
         if (last.Index <= lastIndex) return false;
-        if (_droppedIndex != lastIndex + 1) (_droppedIndex, _askAt) = (lastIndex + 1, now + s_patience);
+        if (_droppedIndex != lastIndex + 1)
+        {
+            _droppedIndex = lastIndex + 1;
+            _askAt = now + s_patience;
+        }
         if (now >= _askAt && append.CommitIndex > lastIndex) AskForSnapshot(append.CommitIndex, now);
         if (node.View.Problems.Find(ProblemKind.CannotCatchUp) is not null) return false;
         node.View.Problems.Set(new(

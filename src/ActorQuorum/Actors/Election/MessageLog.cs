@@ -4,7 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Logs votes, resets of the election deadline and replication when the node runs with <c>-d</c>. Heartbeats are logged at trace level.
+/// Logs the Raft messages that the <see cref="ElectionActor"/> sends and receives, at debug level (<c>-d</c>). Received heartbeats and
+/// their replies are logged at trace level.
 /// </summary>
 internal sealed class MessageLog(ILogger logger, string self, Func<MemberId, string> nameOf)
 {

@@ -3,14 +3,15 @@ using ActorQuorum.Platform.Metrics;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Measures how late the ticks of the clock reach the ElectionActor. Whatever delays them also delays heartbeats: the garbage collector, a
-/// busy event loop, or a machine that does not run the process.
+/// Detects process pauses by measuring how late the clock's ticks reach the <see cref="ElectionActor"/>, for metrics and to explain
+/// elections in the log. Whatever delays ticks also delays heartbeats: garbage collection, a busy event loop, or a machine that does not
+/// schedule the process.
 /// </summary>
 /// <param name="tickPeriod">The time between two ticks.</param>
 /// <param name="timeout">The election timeout.</param>
 /// <param name="getCollectorPauses">Returns the total time for which the garbage collector has paused the process.</param>
-/// <param name="loopDelays">Gets the delay of each tick.</param>
-/// <param name="collectorPauses">Gets the collector's pauses between two ticks, if there were any.</param>
+/// <param name="loopDelays">The metric that records the delay of each tick.</param>
+/// <param name="collectorPauses">The metric that records the garbage collector's pauses between two ticks.</param>
 internal sealed class PauseWatch(
     TimeSpan tickPeriod, TimeSpan timeout, Func<TimeSpan> getCollectorPauses, DurationTally loopDelays, DurationTally collectorPauses)
 {

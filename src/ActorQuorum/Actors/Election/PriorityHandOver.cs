@@ -8,12 +8,18 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Decides when the leader hands over to a member with a higher priority (dissertation §3.10; docs/internals/protocols.md, "Priorities").
-/// Each member states only its own priority, and the leadership moves only upwards, so different configuration files cause no circle.
+/// Implements leader election priorities: decides when the leader transfers leadership (Raft dissertation §3.10) to a member with a higher
+/// <c>election.priority</c>. Only the <see cref="ElectionActor"/> uses the classes in this file.
 /// </summary>
 /// <remarks>
-/// Each member judges its own <see cref="LeaderFitness"/>. The leader's <see cref="SuccessorWatch"/> tracks since when each follower has
-/// been ready, and <see cref="HandOverBackoff"/> makes a member wait longer after each failure. Only the ElectionActor calls them.
+/// <list type="number">
+/// <item>Each follower reports its priority and whether it is healthy enough to lead (<see cref="LeaderFitness"/>).</item>
+/// <item>The leader tracks how long each follower with a higher priority has been ready (<see cref="SuccessorWatch"/>).</item>
+/// <item>When the best follower has been ready for long enough, the leader starts the transfer.</item>
+/// <item>Each failure doubles the time for which that follower must be ready (<see cref="HandOverBackoff"/>).</item>
+/// </list>
+/// Each member states only its own priority, and leadership moves only to a higher one, so configuration files that disagree cannot cause a
+/// cycle (docs/internals/protocols.md, "Priorities").
 /// </remarks>
 internal sealed class PriorityHandOver(Replica node, RaftCore core)
 {
@@ -23,7 +29,7 @@ internal sealed class PriorityHandOver(Replica node, RaftCore core)
     /// <summary>A leader with priority 0 waits only this many heartbeats, so that it hears from all followers before it chooses.</summary>
     private const int ReadyHeartbeats = 2;
 
-    /// <summary>The time for a hand-over, in election timeouts: one for the transfer, and two for the election.</summary>
+    /// <summary>The time allowed for an attempt, in election timeouts: one for the transfer, and two for the election.</summary>
     private const int AttemptTimeouts = 3;
 
     private readonly ElectionOptions _options = node.Options.Election;
@@ -45,7 +51,7 @@ internal sealed class PriorityHandOver(Replica node, RaftCore core)
         if (heartbeat.From == _attempt?.Successor) _attempt = null;
     }
 
-    /// <summary>Returns the hand-over to start now, or null.</summary>
+    /// <summary>Returns the leadership transfer to start, or null.</summary>
     public HandOver? Tick(TimeSpan now)
     {
         if (_attempt is var (failed, deadline) && now >= deadline) GiveUp(failed, now);
@@ -54,7 +60,7 @@ internal sealed class PriorityHandOver(Replica node, RaftCore core)
         if (_watch is null || _watch.Term != core.Term) _watch = new(node, core, now);
         _watch.Update(now);
 
-        // A hand-over would leave the caller of a membership change without an answer.
+        // A transfer during a membership change would leave the caller of that change without a response.
         var isChangingMembers = core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex;
         if (_attempt is not null || isChangingMembers || Choose(_watch, now) is not { } successor) return null;
         node.ElectionLogger.LogInformation(
@@ -65,8 +71,8 @@ internal sealed class PriorityHandOver(Replica node, RaftCore core)
     }
 
     /// <summary>
-    /// Waits for the best member that is ready, so that the leadership moves only once. A member that has failed before does not make
-    /// the others wait.
+    /// Returns the successor, or null while the best ready member has not been ready for long enough, so that leadership moves only once. A
+    /// member that has failed before does not make the others wait.
     /// </summary>
     private Progress? Choose(SuccessorWatch watch, TimeSpan now)
     {
@@ -88,8 +94,8 @@ internal sealed class PriorityHandOver(Replica node, RaftCore core)
         _options.Priority == 0 && failures == 0 ? _options.Heartbeat * ReadyHeartbeats : _options.Timeout * (ReadyTimeouts << failures);
 
     /// <summary>
-    /// Whether this leader keeps a role that was handed to it, because an operator may have chosen it. A member that was absent in the
-    /// meantime need not wait: the hand-over probably prepared its restart.
+    /// Returns whether this leader must keep, for now, a leadership that was transferred to it, because an operator may have chosen it.
+    /// This does not apply to a member that has been absent since, because the transfer probably prepared that member's restart.
     /// </summary>
     private bool IsHeld(SuccessorWatch watch, MemberId member, TimeSpan now) =>
         _options.Priority > 0 && _handedOverInTerm == watch.Term && now - watch.Start < LeaderFitness.HandOverHold
@@ -149,8 +155,8 @@ internal sealed class SuccessorWatch(Replica node, RaftCore core, TimeSpan start
         && !LeaderFitness.HasAlarm(node.View, follower.Id) && IsFullyConnected(follower, now);
 
     /// <summary>
-    /// Whether the follower reaches every voter that this leader reaches. A voter that is down therefore prevents nothing. A follower of
-    /// an older release cannot tell, and is trusted.
+    /// Whether the follower reaches every voter that this leader reaches, so that a voter that is down does not prevent a transfer. A
+    /// follower of an older release does not report its connections, and is trusted.
     /// </summary>
     private bool IsFullyConnected(Progress follower, TimeSpan now) =>
         follower.LastReply?.Candidacy is not { Reaches: var reached }
@@ -162,13 +168,19 @@ internal sealed class SuccessorWatch(Replica node, RaftCore core, TimeSpan start
     private bool IsSilent(Progress follower, TimeSpan now) => now - follower.LastHeard >= _timeout;
 }
 
-/// <summary>Decides whether this node could do a leader's work, as far as the Raft core cannot know it.</summary>
+/// <summary>
+/// Decides whether this node is healthy enough to lead, by criteria that the Raft core cannot see: apply lag, disk space, alarms, diverged
+/// state and shutdown.
+/// </summary>
 internal sealed class LeaderFitness(Replica node)
 {
-    /// <summary>How long priorities do not undo a hand-over. This leaves an operator time to stop the former leader.</summary>
+    /// <summary>How long priorities do not undo a leadership transfer. This gives an operator time to stop the former leader.</summary>
     public static readonly TimeSpan HandOverHold = TimeSpan.FromMinutes(1);
 
-    /// <summary>Ends before the hold, so that this node is ready again when the next leader chooses.</summary>
+    /// <summary>
+    /// How long a former leader declines to lead. It is shorter than <see cref="HandOverHold"/>, so that the node is ready again when that
+    /// ends.
+    /// </summary>
     private static readonly TimeSpan s_resignation = TimeSpan.FromSeconds(45);
 
     private readonly TrailingIndex _committed = new(node.Options.Election.Timeout, first: 0);
@@ -178,7 +190,9 @@ internal sealed class LeaderFitness(Replica node)
         view.State.View.Alarms is { IsEmpty: false } alarms
         && alarms.Raised.Concat(alarms.Activated).Any(alarm => alarm.MemberId == member.Value);
 
-    /// <summary>Records that this leader was asked to hand over. It may be about to stop, so it does not ask for the role back.</summary>
+    /// <summary>
+    /// Records that this leader was asked to transfer leadership. It may be about to stop, so it declines to lead for a while.
+    /// </summary>
     public void Resign(TimeSpan now) => _declinesUntil = now + s_resignation;
 
     public bool Check(long commitIndex, long appliedIndex, TimeSpan now)
@@ -211,7 +225,9 @@ internal sealed class HandOverBackoff
     public void RecordFailure(MemberId member, TimeSpan now) =>
         _failures[member] = (Math.Min(CountFailures(member, now) + 1, MaxFailures), now);
 
-    /// <summary>Records that a member is the leader now.</summary>
+    /// <summary>
+    /// Records the current leader, and counts a failure for the previous one if it quickly lost the role to a lower priority.
+    /// </summary>
     public void RecordLeader(MemberId leader, int priority, TimeSpan now)
     {
         if (leader == _leader.Id)
@@ -227,8 +243,8 @@ internal sealed class HandOverBackoff
 }
 
 /// <summary>
-/// Follows a rising index with a delay of one to two periods. Whatever has not reached the delayed index is behind. Under load, a
-/// comparison with the current index would always fail.
+/// A delayed copy of an increasing log index: <see cref="Value"/> is the index from one to two periods ago. It serves to detect lag,
+/// because under load every member is always slightly behind the current index.
 /// </summary>
 internal sealed class TrailingIndex(TimeSpan period, long first)
 {

@@ -3,7 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election;
 
-/// <summary>Logs role changes: the new role, its term and the reason.</summary>
+/// <summary>
+/// Logs the Raft role changes that the <see cref="ElectionActor"/> reports, each with its term and reason, and omits those that tell an
+/// operator nothing new.
+/// </summary>
 internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string> nameOf)
 {
     private Role _lastLoggedRole = Role.Follower;

@@ -6,10 +6,18 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election;
 
-/// <summary>Reports this node's trouble, logs that of its followers, and replaces a data directory that the cluster cannot use.</summary>
+/// <summary>
+/// Turns the storage faults that the Raft core detects into problems and log lines for the operator. The <see cref="ElectionActor"/> calls
+/// it on each tick and heartbeat reply.
+/// </summary>
+/// <remarks>
+/// It reports this node's slow or hung disk and its outdated or copied data directory, and logs the faults that followers report. It also
+/// renews the <see cref="OriginStamp"/> (the file by which a copied directory is recognized), and triggers the replacement of a data
+/// directory that the cluster cannot use.
+/// </remarks>
 internal sealed class TroubleWatch(Replica node)
 {
-    /// <summary>How long to wait before asking again, because a restart can fail.</summary>
+    /// <summary>How long to wait before requesting a new data directory again, because the restart that replaces it can fail.</summary>
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<MemberId, MemberTrouble> _logged = [];
@@ -50,7 +58,7 @@ internal sealed class TroubleWatch(Replica node)
             if (now < _nextStamp || !_stamping.IsCompleted) return;
             _nextStamp = now + OriginStamp.RenewalPeriod;
 
-            // The actor must not wait for the disk.
+            // Renew on the thread pool, because the actor must not wait for the disk.
             _stamping = Task.Run(RenewStamp);
         }
         else if (!stamp.IsCopyConfirmed && core.Membership.Members.Length > 1

@@ -9,18 +9,23 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Indexes;
 
-/// <summary>
-/// Keeps the disk's account in step with the index files. It measures what a compaction has freed, sets aside the room for the next
-/// steps, asks for the snapshots that make finished steps durable, and deletes the files that are no longer needed.
-/// </summary>
+/// <summary>Manages the disk space of the key index's SSTables (the files of its LSM tree), as part of <see cref="IndexKeeper"/>.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item>After an MVCC compaction, it measures how much of the index has become garbage.</item>
+/// <item>It reserves disk space for the next merge (LSM compaction) steps.</item>
+/// <item>It requests snapshots, because a snapshot lists the live SSTables like a manifest, and so makes finished steps durable.</item>
+/// <item>It deletes the files that neither the index, a reader nor a snapshot uses.</item>
+/// </list>
+/// </remarks>
 internal sealed class IndexAccount(ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker, IndexMerger merger)
 {
-    /// <summary>Replaced files of this many times the largest size do not wait for a regular snapshot.</summary>
+    /// <summary>Once the replaced files add up to this many full-size SSTables, a snapshot is requested immediately.</summary>
     private const int MaxReplacedFiles = 2;
 
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>How long finished steps wait for a regular snapshot.</summary>
+    /// <summary>How long finished merge steps wait for a regular snapshot before one is requested.</summary>
     private static readonly TimeSpan s_snapshotDelay = TimeSpan.FromSeconds(5);
 
     private readonly ValueStore _values = node.Store.Values!;
@@ -66,11 +71,11 @@ internal sealed class IndexAccount(ActorHost context, Replica node, UpkeepDisk d
         }
         catch (ValueUnavailableException)
         {
-            // The index is damaged, or has changed. The next look tries again.
+            // The index is corrupt or has changed. The next check tries again.
         }
     }
 
-    /// <summary>Whether the oldest readable revision has deleted so many keys that keeping its events takes much room.</summary>
+    /// <summary>Returns whether the oldest readable revision deleted so many keys that its tombstones take significant space.</summary>
     private bool HasLargeDelete(KeyIndexRoot index)
     {
         var missingBytes = Math.Min(_values.Options.StepBytes, _values.Options.RemovalBytes);
@@ -85,7 +90,7 @@ internal sealed class IndexAccount(ActorHost context, Replica node, UpkeepDisk d
 
     private void Look()
     {
-        // A file is sealed only after the state that uses it was published, so read the files first.
+        // List the files before reading the index, because a file is sealed only after the state that uses it was published.
         List<ValueFile> all = [.. _values.Files.Indexes];
         var complete = all.FindAll(file => file.State == ValueFileState.Sealed);
         var index = Index;
@@ -96,7 +101,7 @@ internal sealed class IndexAccount(ActorHost context, Replica node, UpkeepDisk d
         if (unused.Count > 0) Run(() => unused.ForEach(_values.Files.Delete));
     }
 
-    /// <summary>The files that running merges have written, or not deleted yet, have taken a part of that room already.</summary>
+    /// <summary>Reserves space for the next merge step, minus what running merges have already written or not yet deleted.</summary>
     private void SetAsideRoom(KeyIndexRoot index, long fileBytes)
     {
         if (node.Disk is not { } gauge) return;
@@ -117,7 +122,7 @@ internal sealed class IndexAccount(ActorHost context, Replica node, UpkeepDisk d
         _unlistedSince = differs ? _unlistedSince ?? context.Now : null;
         if (!differs || taker.DraftIndex is not null) return;
 
-        // A snapshot cannot replace one of the same entry while that is being read.
+        // A new snapshot cannot replace one with the same log index while that file is being read.
         var newest = disk.Snapshots.Newest;
         if (newest?.Header.Index == node.View.State.AppliedIndex && disk.Snapshots.IsBeingRead(newest)) return;
 

@@ -10,14 +10,15 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Indexes;
 
 /// <summary>
-/// Verifies the index files once per <c>storage.check-interval</c>, and reports damage. If <see cref="IndexRepairer"/> cannot repair it,
-/// it asks the leader for a whole snapshot. The node keeps its log and its vote.
+/// Scrubs the key index: verifies the checksums of its SSTables once per <c>storage.check-interval</c>, at a limited rate, and reports
+/// corruption. If <see cref="IndexRepairer"/> cannot repair a file, this class requests a full snapshot from the leader, while the node
+/// keeps its log and its vote. It is part of <see cref="IndexKeeper"/>.
 /// </summary>
 internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values, IndexRepairer repairer)
 {
     private const string Recovery = "Restore a backup, or save the readable keys with `aq recover` (docs/operate/corruption.md).";
 
-    /// <summary>How often a damaged file is read again, because the cause may have gone.</summary>
+    /// <summary>How often a corrupt file is verified again, because the read error may have been transient.</summary>
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan s_askPause = TimeSpan.FromSeconds(1);
@@ -72,7 +73,9 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
         });
     }
 
-    /// <summary>Only a leader sends snapshots, so a leader hands over to a member that has reported no such damage.</summary>
+    /// <summary>
+    /// Requests a snapshot. Only a leader sends snapshots, so a leader instead transfers leadership to a voter with an intact index.
+    /// </summary>
     private void AskForSnapshot()
     {
         var leader = node.View.Core.Leader;
@@ -88,7 +91,9 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
         if (intact.Count > 0) context.Election.Tell(new HandOver(intact[_handOvers++ % intact.Count]));
     }
 
-    /// <summary>It promises no repair, because the other members may have lost the same keys.</summary>
+    /// <summary>
+    /// Returns the advice for the operator. It does not promise a repair, because the other members may have lost the same keys.
+    /// </summary>
     private string GetRemedy()
     {
         if (!repairer.HasGivenUp) return "The member is trying to repair the index. Check the disk.";

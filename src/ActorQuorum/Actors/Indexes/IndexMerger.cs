@@ -9,8 +9,11 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Indexes;
 
-/// <summary>A merge of all layers, which frees the garbage. <see cref="IndexReclaimer"/> asks for it.</summary>
-/// <param name="emptied">The value files whose values it moves.</param>
+/// <summary>
+/// A request for a sweep, and its progress. A sweep is a merge of all layers of the LSM tree (a major compaction), which drops obsolete
+/// versions. <see cref="IndexReclaimer"/> requests it, and <see cref="IndexMerger"/> runs it.
+/// </summary>
+/// <param name="emptied">The numbers of the value files whose live values the sweep moves elsewhere.</param>
 internal sealed class Sweep(IReadOnlySet<int> emptied)
 {
     public IReadOnlySet<int> Emptied => emptied;
@@ -18,7 +21,7 @@ internal sealed class Sweep(IReadOnlySet<int> emptied)
     /// <summary>Whether the first step of its final merge is published.</summary>
     public bool HasBegun { get; set; }
 
-    /// <summary>Whether its final merge has all layers that were in files. Damage or a lack of room can leave some out.</summary>
+    /// <summary>Whether the final merge includes all on-disk layers. Corruption or a lack of disk space can exclude some.</summary>
     public bool HasAllLayers { get; set; }
 
     /// <summary>Null while it runs. False if it has failed.</summary>
@@ -28,22 +31,33 @@ internal sealed class Sweep(IReadOnlySet<int> emptied)
 }
 
 /// <summary>
-/// Runs one <see cref="MergeStep"/> after another, at a limited rate (docs/internals/storage.md, "Merging"). It chooses each step from
-/// the published index, so several merges take turns, and a merge continues after a restart.
+/// Runs the merges (LSM compactions) of the key index in the background, at a limited rate, as part of <see cref="IndexKeeper"/>.
 /// </summary>
+/// <remarks>
+/// A merge is divided into steps:
+/// <list type="number">
+/// <item><see cref="MergePlanner"/> chooses the next <see cref="MergeStep"/> from the published index.</item>
+/// <item>The step writes its output on the maintenance disk thread, piece by piece.</item>
+/// <item>The <see cref="StorageActor"/> publishes an index in which the output replaces the merged input.</item>
+/// </list>
+/// Because each step is planned from the published index alone, several merges can interleave, and a merge resumes after a restart
+/// (docs/internals/storage.md, "Merging").
+/// </remarks>
 #pragma warning disable CA1001 // A step is disposed when it is published or given up. When the node stops, the store closes its files.
 internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values, BlockedUpkeep blocked)
 #pragma warning restore CA1001
 {
     private const int MaxLayersAtStart = 20;
 
-    /// <summary>With this many times the limit of layers, merging ignores its rate. Deletes add layers, and nothing slows them.</summary>
+    /// <summary>
+    /// At this multiple of the layer limit, merging ignores its rate limit, because deletes add layers and are never throttled.
+    /// </summary>
     private const int UrgentFactor = 2;
 
-    /// <summary>On a full disk, a step writes a smaller file, down to this part of the usual size.</summary>
+    /// <summary>On a full disk, a step writes smaller files, down to those for a disk whose capacity is divided by this number.</summary>
     private const int SmallFileDivisor = 16;
 
-    /// <summary>The store is at rest while it takes longer than <see cref="s_restTime"/> for this many revisions.</summary>
+    /// <summary>The store counts as idle while this many revisions take longer than <see cref="s_restTime"/>.</summary>
     private const int RestRevisions = 100;
 
     private static readonly TimeSpan s_restTime = TimeSpan.FromSeconds(5);
@@ -59,7 +73,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
     private TimeSpan _retryAt;
     private bool _isBusy;
 
-    /// <summary>Whether no step is running, or waits to be published.</summary>
+    /// <summary>Whether no step is running or waiting to be published.</summary>
     public bool IsAtRest => _step is null && !_isBusy;
 
     /// <summary>Whether the last step has found the disk full.</summary>
@@ -79,15 +93,20 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
 
     private bool IsBounded => node.View.State.View.Level >= FeatureLevel.BoundedSteps;
 
-    /// <summary>The files of a step can be deleted only after the next snapshot, so the room for that must remain.</summary>
+    /// <summary>
+    /// The space to keep free for the next snapshot, because a step's input files can be deleted only after that snapshot.
+    /// </summary>
     private long SnapshotBytes => (node.Disk?.SnapshotBytes ?? 0) + Index.UnwrittenBytes;
 
     private long RoomBytes => node.Disk?.FreeBytes - values.Options.IndexReserveBytes - SnapshotBytes ?? long.MaxValue;
 
-    /// <summary>A sweep that a full disk has caused is not repeated once space is free, so no successful step may follow.</summary>
+    /// <summary>
+    /// Whether a step would fit on the disk. This clears the full-disk problem when no successful step follows, because a sweep that was
+    /// triggered by a full disk is not retried once space is free.
+    /// </summary>
     private bool HasRoomForStep => node.Disk is { IsNearReserve: false } && RoomBytes >= values.IndexFileBytes;
 
-    /// <summary>The new sweep replaces one that is under way. It takes the finished steps of that one as an input.</summary>
+    /// <summary>Starts a sweep. It replaces any sweep in progress, and uses the output of that sweep's finished steps as input.</summary>
     public void Begin(Sweep sweep)
     {
         _beginsSweep = false;
@@ -95,7 +114,8 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         _idle = default;
     }
 
-    /// <param name="isPaused">Whether another job needs the layers to stay as they are. An incomplete step is then given up.</param>
+    /// <summary>Starts or advances a step, unless a disk job is running.</summary>
+    /// <param name="isPaused">Whether a repair needs the layers to stay unchanged. An incomplete step is then abandoned.</param>
     public void Continue(bool isPaused)
     {
         if (Index.Revision - _lastWrites.Revision >= RestRevisions) _lastWrites = (Index.Revision, context.Now);
@@ -118,10 +138,10 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         var index = Index;
         if (index.Older.IsEmpty || (index.Older == _idle.Layers && context.Now < _idle.Until)) return;
 
-        // The remembered layers can include a tree, which must not stay in memory while merges run.
+        // Drop the reference to the old layers, because they can include a memtable that must not stay in memory while merges run.
         _idle = default;
 
-        // A merge would slow down the replay.
+        // Postpone merging while the node replays its log at startup, because a merge would slow down the replay.
         if (node.View.State.AppliedIndex < node.ReplayEnd && index.Older.All.Length < MaxLayersAtStart)
         {
             _retryAt = context.Now + (2 * s_retryPause);
@@ -150,7 +170,9 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         };
     }
 
-    /// <summary>Routine merges go first, because they are short. On a nearly full disk, freeing garbage goes first.</summary>
+    /// <summary>
+    /// Chooses the next merge. Routine merges go first because they are short, except that on a nearly full disk freeing garbage does.
+    /// </summary>
     private MergeChoice? Choose(MergePlanner planner)
     {
         _beginsSweep = false;
@@ -211,7 +233,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         blocked.Clear(UpkeepWork.Merge);
     }
 
-    /// <summary><see cref="IndexChecker"/> reports a damaged input.</summary>
+    /// <summary>Abandons the step and retries later. If an input is corrupt, <see cref="IndexChecker"/> reports it.</summary>
     private void OnFailed(IOException failure)
     {
         GiveUpStep();

@@ -11,9 +11,19 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Indexes;
 
 /// <summary>
-/// Decides when garbage is worth freeing in a store with index files, and then runs a round: a snapshot puts all changes into files, and
-/// a <see cref="Sweep"/> rewrites them and empties sparse value files.
+/// Garbage collection for a store whose key index is on disk as an LSM tree: frees the space of versions that MVCC compaction has made
+/// obsolete. It is part of <see cref="IndexKeeper"/>.
 /// </summary>
+/// <remarks>
+/// When there is enough garbage, or a purge or a repair of values requires it, the class runs a cycle:
+/// <list type="number">
+/// <item>It seals the open value file, and records the current revision.</item>
+/// <item>It requests a snapshot, which flushes the memtables up to that revision to SSTables.</item>
+/// <item>It starts a <see cref="Sweep"/> (a merge of all layers), which also moves live values out of mostly obsolete value files.</item>
+/// <item>It requests another snapshot, after which the old files can be deleted.</item>
+/// </list>
+/// Cycles that free nothing back off exponentially.
+/// </remarks>
 internal sealed class IndexReclaimer(
     ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker, IndexMerger merger, ValueReclaimer valueReclaimer)
 {
@@ -21,7 +31,7 @@ internal sealed class IndexReclaimer(
     private static readonly TimeSpan s_minPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMinutes(1);
 
-    /// <summary>On a full disk, other programs may free space at any time.</summary>
+    /// <summary>The retry delay after a failed sweep. It is short, because other processes may free disk space at any time.</summary>
     private static readonly TimeSpan s_pauseWithoutRoom = TimeSpan.FromSeconds(2);
 
     private readonly ValueStore _values = node.Store.Values!;
@@ -36,10 +46,10 @@ internal sealed class IndexReclaimer(
     private TimeSpan _endedAt;
     private TimeSpan _pause;
 
-    /// <summary>Says whether a purge needs a sweep, however little garbage there is.</summary>
+    /// <summary>Returns whether <see cref="FilePurger"/> needs a sweep regardless of the amount of garbage.</summary>
     public Func<bool> IsSweepNeeded { get; set; } = static () => false;
 
-    /// <summary>The index no longer has the versions that a compaction of the journals at this revision drops.</summary>
+    /// <summary>The revision up to which sweeps have removed the deleted events of Akka.Persistence journals from the index.</summary>
     public long SweptJournals { get; private set; }
 
     private KeyIndexRoot Index => node.View.State.View.Index;
@@ -47,8 +57,8 @@ internal sealed class IndexReclaimer(
     private long KeptBytes => Index.Older.UsedBytes - IndexUse.Of(Index).GarbageBytes;
 
     /// <summary>
-    /// Whether the merge into the oldest run mostly copies garbage, because the deletes are in newer layers. The store must halve before
-    /// each restart, so restarts cannot go on forever.
+    /// Whether the merge into the oldest sorted run should be restarted, because it mostly copies keys whose deletes are in newer layers.
+    /// The live data must halve before each restart, so restarts cannot go on forever.
     /// </summary>
     private bool IsMergeOutdated => _keptBytesAtStart is { } before && 2 * KeptBytes < before;
 
@@ -80,7 +90,7 @@ internal sealed class IndexReclaimer(
     {
         if (context.Now < _endedAt + (index.Horizon.Progress > _triedCompaction ? s_minPause : _pause)) return;
 
-        // A new sweep would start at the first key again. That helps only if the current merge cannot go on, or is outdated.
+        // A new sweep would start again at the first key, which helps only if the current merge is blocked or outdated.
         if (merger.IsMergingOldest && !merger.LacksRoom && !IsMergeOutdated) return;
         var minGarbageBytes = Math.Max(_values.Options.StepBytes, valueReclaimer.GetMinGarbageBytes(index.Older.UsedBytes));
         var hasGarbage = index.Horizon.Progress > _sweptCompaction && IndexUse.Of(index).GarbageBytes >= minGarbageBytes;
@@ -141,11 +151,13 @@ internal sealed class IndexReclaimer(
             node.Name, round.BytesBefore, Index.Older.FileBytes, round.Sweep!.MovedBytes);
     }
 
-    /// <summary>Whether no tree has a change up to a revision.</summary>
+    /// <summary>Returns whether all changes up to the revision have been flushed from the memtables.</summary>
     private static bool IsInFiles(KeyIndexRoot index, long revision) =>
         index.LayersRevision >= revision && index.Older.All.OfType<MemoryRun>().All(tree => tree.History.Start >= revision);
 
-    /// <summary>Returns the value files with healed values that the index still names.</summary>
+    /// <summary>
+    /// Returns the value files that contain corrupt values which were repaired elsewhere, but to which the index still points.
+    /// </summary>
     private HashSet<int> FindHealed(KeyIndexRoot index) =>
     [
         .. _values.Files.Healed.List().Select(ValueFiles.GetNumber).Distinct()
@@ -154,7 +166,7 @@ internal sealed class IndexReclaimer(
 
     private sealed class Round(long compaction, ReclaimPass? pass)
     {
-        /// <summary>The sweep waits until the files have this revision.</summary>
+        /// <summary>The revision that must be flushed to SSTables before the sweep starts.</summary>
         public long Revision { get; set; }
 
         public long Compaction => compaction;
@@ -165,7 +177,7 @@ internal sealed class IndexReclaimer(
 
         public ReclaimPass? Pass => pass;
 
-        /// <summary>The value files that have no later values.</summary>
+        /// <summary>The value files that may be emptied. They contain no values newer than <see cref="Revision"/>.</summary>
         public List<ValueFile> Candidates { get; } = [];
 
         public long BytesBefore { get; set; }

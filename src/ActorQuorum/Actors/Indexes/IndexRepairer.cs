@@ -14,16 +14,28 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Indexes;
 
 /// <summary>
-/// Runs a <see cref="RangeRepair"/> for a damaged index file. It asks the other members in turn for the lost keys, one page at a time.
-/// <see cref="RangeDonor"/> answers there.
+/// Repairs a corrupt SSTable of the key index by fetching the lost key range from other members. It is part of <see cref="IndexKeeper"/>.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>It waits until merging has paused and the sealed memtables are flushed, so that the layers do not change.</item>
+/// <item>A <see cref="RangeRepair"/> determines the lost range.</item>
+/// <item>It requests the range page by page, and tries the next member whenever one rejects the request or times out.
+/// <see cref="RangeDonor"/> serves these requests.</item>
+/// <item>It publishes the rebuilt layers.</item>
+/// </list>
+/// After repeated failures, or if the range is too large, <see cref="IndexChecker"/> requests a full snapshot instead.
+/// </remarks>
 #pragma warning disable CA1001 // A repair is disposed when it is published or fails. When the node stops, the store closes its files.
 internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values, IndexMerger merger)
 #pragma warning restore CA1001
 {
     private const int MaxFailures = 3;
 
-    /// <summary>A range of more than this many value files' worth is not worth a second copy. A snapshot shares the values.</summary>
+    /// <summary>
+    /// A range larger than this many value files (and <see cref="MaxIndexFiles"/> SSTables) is left to a snapshot, which reuses the node's
+    /// value files instead of storing a second copy of the values.
+    /// </summary>
     private const int MaxValueFiles = 2;
 
     private const int MaxIndexFiles = 8;
@@ -44,10 +56,10 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
     private bool _isBusy;
     private volatile bool _awaitsPublication;
 
-    /// <summary>Whether the layers must stay as they are.</summary>
+    /// <summary>Whether a repair is pending or running, so that merges must not change the layers.</summary>
     public bool IsActive { get; private set; }
 
-    /// <summary>Whether repairing ranges has failed so often that the node needs a whole snapshot. It still tries now and then.</summary>
+    /// <summary>Whether range repair has failed so often that the node needs a full snapshot. It is still retried occasionally.</summary>
     public bool HasGivenUp => _failures >= MaxFailures;
 
     /// <summary>Whether another member can send a snapshot, as far as this one knows.</summary>
@@ -112,7 +124,8 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
         }
         else if (node.View.State.View.Level < FeatureLevel.BoundedSteps || node.View.Members.Count == 1)
         {
-            // A recovery applies the entries after the snapshot without the lost keys, so those entries should be few.
+            // No member can help. Request a snapshot, because `aq recover` would apply the entries after it without the lost keys, so those
+            // entries should be few.
             context.Storage.Tell(ValuesMoved.Instance);
             GiveUp();
         }
@@ -138,7 +151,7 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
             return;
         }
 
-        // The others may have compacted beyond the files. A snapshot puts newer revisions there.
+        // The other members may have compacted the revisions in our SSTables. A snapshot flushes newer revisions to them.
         context.Storage.Tell(ValuesMoved.Instance);
         Fail();
     }
@@ -175,7 +188,9 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
         });
     }
 
-    /// <summary>A repair needs all layers in files. Returns false if no snapshot has written the trees in time.</summary>
+    /// <summary>
+    /// Waits for a snapshot to flush the sealed memtables, because a repair needs all layers on disk. Returns false once waiting is futile.
+    /// </summary>
     private bool WaitForTrees()
     {
         // During a replay, a node takes no snapshot unless it is asked to.
@@ -202,7 +217,7 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
         disk.Run(repair.Abandon, () => _isBusy = false);
     }
 
-    /// <summary>The attempt fails if the work finds further damage, or no room.</summary>
+    /// <summary>Runs a job on the disk thread. The repair attempt fails if the job finds more corruption or a full disk.</summary>
     private void Run(Action work, Action then)
     {
         _isBusy = true;

@@ -8,13 +8,18 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Actors.Indexes;
 
-/// <summary>Supplies the versions of a range to members whose index is damaged. Each member has at most one request in progress.</summary>
+/// <summary>
+/// The server side of index repair: sends pages of the MVCC versions in a key range to a member whose <see cref="IndexRepairer"/> has
+/// requested them. Each member has at most one request in progress. An empty page that is not the last one rejects the request.
+/// </summary>
 internal sealed class RangeDonor(Replica node, UpkeepDisk disk, ValueStore values)
 {
-    /// <summary>Heartbeats queue behind a reply, so it is no larger than the window of a snapshot transfer.</summary>
+    /// <summary>
+    /// The size limit of a reply. It is no larger than the window of a snapshot transfer, because heartbeats queue behind a reply.
+    /// </summary>
     private const int MaxReplyBytes = 256 << 10;
 
-    /// <summary>The most that a version takes in a reply, besides its key and its value.</summary>
+    /// <summary>The maximum overhead of a version in a reply, in addition to its key and value.</summary>
     private const int VersionBytes = 64;
 
     private static readonly KeyRange s_journals = new(Horizon.JournalRoot.ToArray(), Horizon.JournalEnd.ToArray());
@@ -47,7 +52,7 @@ internal sealed class RangeDonor(Replica node, UpkeepDisk disk, ValueStore value
         }
         catch (ValueUnavailableException)
         {
-            // This member is damaged too. Another one may have the rest of the range.
+            // This member's data is corrupt too. Send what was read, because another member may have the rest of the range.
             RemoveLastRevision(page);
         }
 
@@ -62,7 +67,9 @@ internal sealed class RangeDonor(Replica node, UpkeepDisk disk, ValueStore value
         while (page.Count > 0 && page[^1].Revision == last.Revision && page[^1].Key.Span.SequenceEqual(last.Key.Span)) page.Count--;
     }
 
-    /// <summary>A page does not end within one revision of a key, because the next request can name only a revision.</summary>
+    /// <summary>
+    /// Fills a page. It never splits the versions that one key has in one revision, because the next request resumes at a key and revision.
+    /// </summary>
     /// <returns>Whether the page ends the range.</returns>
     private bool Read(IndexRangeRequest request, KeyValueView view, KeyRange keys, ImmutableArray<RangeVersion>.Builder page)
     {

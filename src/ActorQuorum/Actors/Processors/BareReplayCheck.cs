@@ -8,34 +8,43 @@ using ActorQuorum.StateMachine.Processors;
 namespace ActorQuorum.Actors.Processors;
 
 /// <summary>
-/// Stops a replay in which a changed handler has shifted the revisions (docs/internals/state-machine.md, "Commands without outcomes").
-/// Releases before feature level 11 have noted no revisions. But a conditional write names the one that its client has read.
+/// Detects, while <see cref="EntryApplier"/> replays the log at startup, that a processor (a user's command handler) has changed since it
+/// first ran.
 /// </summary>
+/// <remarks>
+/// Before feature level 11, the log held only a processor's command and not its result, so a replay runs the handler again. A changed
+/// handler can make different writes and shift all later revisions, so that compare-and-swap transactions that once succeeded fail in the
+/// replay. Those releases recorded no revisions, but each such transaction contains the revision that its client read. This class checks
+/// that the key really had that revision. It reports the first mismatch, and stops the node at the second (docs/internals/state-machine.md,
+/// "Commands without outcomes").
+/// </remarks>
 /// <param name="node">The node.</param>
-/// <param name="problems">Null if the node has no processors.</param>
+/// <param name="problems">Receives the reports. Null if the node has no processors.</param>
 internal sealed class BareReplayCheck(Replica node, ProcessorProblems? problems)
 {
     /// <summary>With this file in the data directory, the operator states that the handlers have not changed.</summary>
     public const string ConfirmationFile = "same-handlers";
 
-    /// <summary>A client can also make a revision up, so one contradiction is only reported.</summary>
+    /// <summary>One mismatch is only reported, because a client may have sent a revision that it never read.</summary>
     private const int ContradictionsToStop = 2;
 
     private readonly bool _isNeeded = problems is not null && node.Storage.LastProcessIndex > 0
         && !node.Snapshots!.Files.List(node.Options.DataDirectory).Contains(ConfirmationFile);
 
-    /// <summary>The revisions that handlers have made in this replay, but may not have made before.</summary>
+    /// <summary>The revisions that handlers have created in this replay, but may not have created originally.</summary>
     private readonly HashSet<long> _handlerRevisions = [];
 
-    /// <summary>The revisions that transactions have expected, and that their keys did not get.</summary>
+    /// <summary>The revisions that transactions expected, but that their keys never had in this replay.</summary>
     private readonly HashSet<long> _contradicted = [];
 
-    /// <summary>The commands that have made no revision in this replay, but may have made one before.</summary>
+    /// <summary>The number of commands that created no revision in this replay, but may have created one originally.</summary>
     private long _missingRevisions;
 
     private long _lastRevision = node.Store.Revision;
 
-    /// <summary>The revision before the first command of a processor, or null.</summary>
+    /// <summary>
+    /// The revision before the first processor command, up to which the replay is certainly correct. Null before that command.
+    /// </summary>
     private long? _certainRevision;
 
     private string Root => node.Options.DataDirectory;
@@ -73,7 +82,7 @@ internal sealed class BareReplayCheck(Replica node, ProcessorProblems? problems)
         }
         catch (ValueUnavailableException)
         {
-            // Such a key is old, and says little about the replay.
+            // A key that must be read from disk is old, so it says little about the replay.
         }
     }
 
@@ -84,7 +93,7 @@ internal sealed class BareReplayCheck(Replica node, ProcessorProblems? problems)
         if (expected <= _certainRevision || expected <= node.Store.View.Horizon.Highest) return;
         if (FindModRevision(key, expected) == expected) return;
 
-        // After one lost write, a key can lack any later revision.
+        // The first mismatch must be small enough for the handlers to explain it. After one lost write, any later revision can be missing.
         var isNearby = FindModRevision(key, expected + _handlerRevisions.Count) >= expected - _missingRevisions;
         if (!isNearby && _contradicted.Count == 0) return;
         _contradicted.Add(expected);
@@ -92,7 +101,9 @@ internal sealed class BareReplayCheck(Replica node, ProcessorProblems? problems)
         Report(index);
     }
 
-    /// <summary>Clients often expect values that a key never had, so this cannot stop the node.</summary>
+    /// <summary>
+    /// Reports a failed comparison with a value that a handler wrote. It never stops the node, because such comparisons often fail anyway.
+    /// </summary>
     private void CheckValue(in CompareFields compare, long index)
     {
         var revision = FindModRevision(compare.Interval.Start.Span, _lastRevision);

@@ -4,9 +4,14 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Actors.Processors;
 
 /// <summary>
-/// Notes in a file which call of a handler is running, so that the next process does not repeat a call that ended this one
-/// (docs/internals/formats.md, "Notes"). The system keeps the bytes when a process ends, so nothing is flushed. Disk errors are ignored.
+/// Prevents crash loops caused by a processor (a user's command handler). <see cref="HandlerThread"/> records in this marker file which
+/// handler call is running, so that after a restart the node does not repeat a call that crashed the process.
 /// </summary>
+/// <remarks>
+/// The file is a sequence of 64-bit records: a call ID when a call begins, <see cref="Returned"/> when it has returned, and
+/// <see cref="ProcessEnded"/> after each call that an earlier process died in. Nothing is flushed, because the OS page cache survives a
+/// process crash. Disk errors are ignored (docs/internals/formats.md, "Hint files").
+/// </remarks>
 internal sealed class CallNote : IDisposable
 {
     public const string FileName = "calls";
@@ -37,10 +42,14 @@ internal sealed class CallNote : IDisposable
         }
     }
 
-    /// <summary>The calls during which the last processes have ended, one after another. Empty if the last one ended otherwise.</summary>
+    /// <summary>
+    /// The calls during which the most recent consecutive processes died, oldest first. Empty if the last process exited outside a call.
+    /// </summary>
     public ReadOnlySpan<long> FatalCalls => _fatalCalls;
 
-    /// <summary>Notes a call: the index of an entry, or a number below -1 for a command that is in no entry yet.</summary>
+    /// <summary>
+    /// Records the start of a call. Its ID is a log index, or a number below -1 for a command that is not in the log yet.
+    /// </summary>
     public void Begin(long call) => Append(call);
 
     public void End() => Append(Returned);

@@ -13,9 +13,13 @@ using Google.Protobuf;
 namespace ActorQuorum.Actors.Processors;
 
 /// <summary>
-/// Runs the handlers of waiting commands on the leader's applied state, and encodes their outcomes. It can end before the last command,
-/// because other writes wait meanwhile. It is then sent to the ElectionActor.
+/// A job that runs a batch of processor commands (calls of users' command handlers) against the leader's applied state, and encodes their
+/// <i>outcomes</i> (writes and results) for replication through the log.
 /// </summary>
+/// <remarks>
+/// <see cref="ProcessorGate"/> creates the job, <see cref="HandlerThread"/> runs it, and the finished job is sent to the
+/// <see cref="ElectionActor"/> as a message. All other writes wait meanwhile, so the job stops early when it reaches a time or size limit.
+/// </remarks>
 internal sealed class Evaluation(
     ActorHost context, Replica node, HandlerThread thread, PublishedState state, ReadOnlyMemory<byte>[] commands) : IHandlerJob
 {
@@ -26,13 +30,19 @@ internal sealed class Evaluation(
 
     private const int MinPartBytes = 256;
 
-    /// <summary>Older followers compare before they respond, unless that would take more than this part of a request's time.</summary>
+    /// <summary>
+    /// Followers of older releases rerun the handlers before they respond. If that would exceed this fraction of the request timeout, the
+    /// batch is flagged as slow so that they do not.
+    /// </summary>
     private const double MaxWaitFraction = 0.8;
 
     /// <summary>No further handler starts after this time.</summary>
     private static readonly TimeSpan s_maxDuration = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>How long a process refuses the command that ended its predecessor. The real cause may have been a kill.</summary>
+    /// <summary>
+    /// How long after a restart the node rejects a command during which it crashed. The ban expires, because the process may just have been
+    /// killed.
+    /// </summary>
     private static readonly TimeSpan s_fatalCallTime = TimeSpan.FromMinutes(10);
 
     private readonly IDisposable? _files = state.View.Index.Older.Pin();
@@ -43,10 +53,10 @@ internal sealed class Evaluation(
     /// <summary>How many of the commands have an outcome. Zero if the first one needs data that cannot be read now.</summary>
     public int Count => _batch.Outcomes.Count;
 
-    /// <summary>When the oldest command has reached the gate.</summary>
+    /// <summary>When the oldest command arrived at the <see cref="ProcessorGate"/>.</summary>
     public TimeSpan WaitingSince { get; init; }
 
-    /// <summary>The commands for the log.</summary>
+    /// <summary>The encoded outcomes, split into parts that each fit in a log entry.</summary>
     public List<ReadOnlyMemory<byte>> Parts { get; private set; } = [];
 
     public bool IsUrgent => true;
@@ -80,7 +90,9 @@ internal sealed class Evaluation(
     private static CommandOutcome Fail(Refusal refusal) =>
         new() { Source = OutcomeSource.Leader, Code = refusal.Code, Error = refusal.Error };
 
-    /// <summary>All attempts of a command have the same idempotency key, or else the same write number.</summary>
+    /// <summary>
+    /// Returns a negative call ID that is the same for all retries of a command, based on its idempotency key, write number or content.
+    /// </summary>
     private static long Identify(ReadOnlyMemory<byte> command)
     {
         var envelope = WriteEnvelope.Open(command, out _);
@@ -121,7 +133,10 @@ internal sealed class Evaluation(
         }
     }
 
-    /// <summary>Keeps repeated and forbidden commands from the handler. The store decides when it applies the entry.</summary>
+    /// <summary>
+    /// Returns whether the command is a duplicate or is not permitted. Its handler is then skipped, and the store decides the result when
+    /// it applies the entry.
+    /// </summary>
     private bool IsAnsweredByStore(ReadOnlyMemory<byte> command)
     {
         var envelope = WriteEnvelope.Open(command, out _);

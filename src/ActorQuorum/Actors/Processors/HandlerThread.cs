@@ -3,7 +3,10 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Actors.Processors;
 
-/// <summary>Work that calls handlers through <see cref="HandlerThread.Call"/>. It must not change its own fields during a call.</summary>
+/// <summary>
+/// A job that calls handlers through <see cref="HandlerThread.Call"/>. It must not change its own fields during a call, because the call
+/// may be abandoned.
+/// </summary>
 internal interface IHandlerJob
 {
     /// <summary>Whether the cluster's writes wait for this job.</summary>
@@ -11,14 +14,18 @@ internal interface IHandlerJob
 
     void Run();
 
-    /// <summary>Called once, on any thread: after <see cref="Run"/>, or when one of its calls has been given up.</summary>
+    /// <summary>
+    /// Called once, on any thread: after <see cref="Run"/> has returned, or when one of the job's calls has timed out and was abandoned.
+    /// </summary>
     void End(bool hasHung);
 }
 
-/// <summary>
-/// Runs all handlers of a node, one at a time. .NET cannot abort a thread. So if a handler exceeds its time, it keeps that thread, and the
-/// work continues on a new one. The <see cref="ProcessorGate"/> and the <see cref="OutcomeCheck"/> limit their own jobs.
-/// </summary>
+/// <summary>Runs the processors (users' command handlers) of a node on a dedicated thread, one call at a time, with a watchdog.</summary>
+/// <remarks>
+/// .NET cannot abort a thread, so a handler that exceeds <see cref="TimeLimit"/> is abandoned together with its thread, and the queue
+/// continues on a new thread. The queue has no limit of its own, because <see cref="ProcessorGate"/> and <see cref="OutcomeCheck"/> limit
+/// the jobs that they add.
+/// </remarks>
 internal sealed class HandlerThread : IDisposable
 {
     public const string Name = "handlers";
@@ -28,7 +35,7 @@ internal sealed class HandlerThread : IDisposable
 
     private static readonly TimeSpan s_minTimeLimit = TimeSpan.FromSeconds(5);
 
-    /// <summary>The part of a request's time that remains for logging the failure of its handler.</summary>
+    /// <summary>The part of the request timeout that is reserved for replicating the failure of a handler that has timed out.</summary>
     private static readonly TimeSpan s_answerTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>A command that hangs repeatedly gets another attempt after this time, because the keys that it reads can change.</summary>
@@ -86,7 +93,10 @@ internal sealed class HandlerThread : IDisposable
         }
     }
 
-    /// <summary>Makes a call for the running job. If the call is given up meanwhile, this method does not return to that job.</summary>
+    /// <summary>
+    /// Calls a handler for the running job. If the watchdog abandons the call meanwhile, this method throws instead of returning to the
+    /// job.
+    /// </summary>
     public T Call<T>(string processor, ReadOnlyMemory<byte> payload, Func<T> call)
     {
         var running = new RunningCall(processor, payload) { CountedUntil = _context.Now };
@@ -101,7 +111,9 @@ internal sealed class HandlerThread : IDisposable
         }
     }
 
-    /// <summary>Gives up a call that has exceeded its time. A pause of the whole process counts only as one tick.</summary>
+    /// <summary>
+    /// The watchdog: abandons a call that has exceeded the time limit. A pause of the whole process counts as at most one election timeout.
+    /// </summary>
     public void Tick()
     {
         Problems.Tick();

@@ -10,10 +10,14 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Processors;
 
 /// <summary>
-/// Runs this member's handlers for the leader's outcomes, and reports a difference. The comparison decides nothing, so it runs in the
-/// background on a view of the state before its entry, and applying never waits for it. When the handlers cannot keep up, entries are
-/// skipped (load shedding), because each waiting comparison retains its view and that view's index files.
+/// Detects non-deterministic or mismatched processors (users' command handlers). The leader runs each handler and replicates its outcome.
+/// This class reruns the handler on another member, for <see cref="EntryApplier"/>, and reports a problem if the outcomes differ.
 /// </summary>
+/// <remarks>
+/// The comparison is only diagnostic, so it runs in the background on a view of the state before the entry, and applying never waits for
+/// it. When the handlers cannot keep up, entries are skipped (load shedding), because each waiting comparison pins its view and that view's
+/// SSTables.
+/// </remarks>
 internal sealed class OutcomeCheck
 {
     private const int MaxBacklog = 128;
@@ -24,7 +28,10 @@ internal sealed class OutcomeCheck
     private readonly HandlerThread _thread;
     private readonly ProcessorSet _processors;
 
-    /// <summary>One crash can be a kill, or one bad command. After two in a row, the build is the likely cause.</summary>
+    /// <summary>
+    /// Whether the last two processes both died during a comparison. One crash can be a kill or a bad command, but two suggest a faulty
+    /// build.
+    /// </summary>
     private readonly bool _keepsCrashing;
 
     private int _backlog;
@@ -36,7 +43,8 @@ internal sealed class OutcomeCheck
         _processors = node.Store.Handlers.WithFailureCallback(LogFailure);
         _keepsCrashing = thread.Note.FatalCalls is [.., > 0, > 0];
 
-        // A snapshot can overtake a comparison, and the replay then never reaches the entry that names the processor.
+        // Report the crash by log index if a snapshot already covers the entry, because the replay then never reaches it to learn the
+        // processor's name.
         if (thread.Note.FatalCalls is [.., > 0 and var index] && index <= node.View.State.AppliedIndex) Problems.OnCrashedAt(index);
     }
 

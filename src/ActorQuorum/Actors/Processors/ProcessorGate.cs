@@ -12,19 +12,27 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Processors;
 
 /// <summary>
-/// Turns the commands of processors into outcomes before they reach the leader's log (docs/internals/state-machine.md, "Processors").
+/// Sits between the <see cref="ElectionActor"/>'s proposals and the leader's log. It runs each command for a processor (a user's command
+/// handler) on the leader, and appends the command's <i>outcome</i> (its writes and result) to the log.
 /// </summary>
 /// <remarks>
-/// A handler must read the state that its outcome will follow. So while a command waits, the gate holds all other proposals back. Once the
-/// log is applied, the handlers run. Their outcomes are appended first, and the held proposals follow. Every log that has the outcomes
-/// also has the same entries before them (Raft §5.3).
+/// A handler must read exactly the state to which its outcome will be applied, so:
+/// <list type="number">
+/// <item>When a processor command arrives, the gate holds back other proposals.</item>
+/// <item>When the whole log is applied, an <see cref="Evaluation"/> runs the handlers.</item>
+/// <item>Their outcomes are appended first, and the held proposals follow.</item>
+/// </list>
+/// By Raft's Log Matching property (§5.3), every log that contains the outcomes has the same entries before them
+/// (docs/internals/state-machine.md, "Processors").
 /// </remarks>
 internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore core, HandlerThread thread, Action<Propose> append)
 {
-    /// <summary>No request and no duty waits for a proposal with this id.</summary>
+    /// <summary>The request ID of a proposal for which nothing waits.</summary>
     private const long NoRequest = long.MinValue;
 
-    /// <summary>The commands stay here while they are evaluated. If there is none, the gate is open.</summary>
+    /// <summary>
+    /// The processor commands that are waiting or being evaluated. While it is empty, other proposals pass straight through.
+    /// </summary>
     private readonly Queue<(Propose Proposal, TimeSpan AddedAt)> _commands = new();
 
     private readonly List<Propose> _held = [];
@@ -41,7 +49,10 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
     /// <summary>Whether the running evaluation still reads the state at the end of the log.</summary>
     private bool _isCurrent;
 
-    /// <summary>Callers that give up leave their proposals here, so the limit of pending requests is not enough.</summary>
+    /// <summary>
+    /// Whether the gate holds too many bytes. The limit on pending requests is not enough, because cancelled requests leave their proposals
+    /// here.
+    /// </summary>
     private bool IsFull => _sizeBytes > node.Options.Limits.PendingSizeBytes * core.Membership.Members.Length;
 
     private bool MayAppend => core.AcceptsProposals && core.Term == _term;
@@ -57,14 +68,14 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
             _readIndex = core.Log.LastIndex;
         }
 
-        // The times of leases change no key, and keep-alives wait for them.
+        // Updates of lease TTLs bypass the gate, because they change no key and keep-alives wait for them.
         if ((_commands.Count == 0 && !isForProcessor) || payload is [_, (byte)CommandKind.LeaseTimes, ..])
         {
             append(proposal);
         }
         else if (isLevel || GiveUpCommand.Is(payload))
         {
-            // A blocked state machine needs these entries in order to continue.
+            // A blocked state machine needs feature level entries and discard commands in order to continue, so append them immediately.
             Hold(proposal);
             AppendHeld();
         }
@@ -90,7 +101,7 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
         var isReady = isApplied && (!_callers.AreAwaited(_commands.Count) || _held.Count > 0);
         if (_commands.Count == 0) return;
 
-        // An outcome can be much larger than the command for which the leader has found room.
+        // Reject the commands when disk space is low too, because an outcome can be much larger than the command that was admitted.
         if (!MayAppend || node.View.DiskSpace != DiskSpace.Enough)
         {
             while (_commands.Count > 0) _refused.Add(new(Take().RequestId));
@@ -114,7 +125,7 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
         AppendHeld();
     }
 
-    /// <summary>Adds the proposals that this gate has refused to those of the core.</summary>
+    /// <summary>Moves the proposals that this gate has rejected to the Raft core's list of rejections.</summary>
     public void MoveRefusalsTo(List<Refused> refused)
     {
         refused.AddRange(_refused);
@@ -128,7 +139,7 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
         var state = node.View.State;
         if (state.View.Level < FeatureLevel.Outcomes)
         {
-            // A member of an older release can only execute the commands itself.
+            // Append the commands themselves, because a member of an older release cannot apply outcomes.
             while (_commands.Count > 0) append(Take());
             return;
         }

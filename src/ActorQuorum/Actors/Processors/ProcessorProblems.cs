@@ -2,10 +2,13 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Actors.Processors;
 
-/// <summary>Reports what is wrong with a node's handlers. Any thread can use this class.</summary>
+/// <summary>
+/// Reports faults of processors (users' command handlers) to the operator as node problems: a handler that hangs, crashes the process, or
+/// produces a different outcome than on the leader. This class is thread-safe.
+/// </summary>
 internal sealed class ProcessorProblems(ActorHost context, Replica node)
 {
-    /// <summary>How long a problem stays after the last command that showed it.</summary>
+    /// <summary>How long a problem remains reported after its last occurrence.</summary>
     private static readonly TimeSpan s_lifetime = TimeSpan.FromMinutes(10);
 
     private readonly Lock _gate = new();

@@ -3,9 +3,12 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Processors;
 
 /// <summary>
-/// Lets an evaluation wait briefly for the callers that the last one has answered. Rounds of outcomes cannot overlap. So busy callers would
-/// otherwise split into two groups that take turns, and pay for twice as many rounds.
+/// A linger delay (like Kafka's <c>linger.ms</c>) for <see cref="ProcessorGate"/>: the next batch of processor commands waits up to 2 ms
+/// for the callers of the previous batch to send their next commands.
 /// </summary>
+/// <remarks>
+/// Batches cannot overlap, so without the delay busy callers would split into two alternating groups, and need twice as many batches.
+/// </remarks>
 internal sealed class ReturningCallers(ActorHost context)
 {
     /// <summary>Fewer callers are not worth a delay.</summary>
@@ -23,7 +26,10 @@ internal sealed class ReturningCallers(ActorHost context)
         _expected = 0;
     }
 
-    /// <summary>Call this whenever the log is applied. After a wait, this object is sent to the ElectionActor.</summary>
+    /// <summary>
+    /// Returns whether the next batch should wait for more commands. Call it whenever the log is fully applied. When the delay expires,
+    /// this object is sent to the <see cref="ElectionActor"/>, which calls <see cref="OnTimer"/>.
+    /// </summary>
     public bool AreAwaited(int waitingCommands)
     {
         if (_answered >= MinCallers)

@@ -3,7 +3,10 @@ using ActorQuorum.Requests;
 
 namespace ActorQuorum.Actors.Routing;
 
-/// <summary>Turns the core's decisions on membership changes into answers.</summary>
+/// <summary>
+/// Completes pending membership change requests for <see cref="RequestRouter"/>. Depending on the Raft core's decision, a request succeeds,
+/// is queued for a retry, or fails with the matching <see cref="QuorumError"/>.
+/// </summary>
 internal static class MembershipAnswers
 {
     public static void Deliver(MembershipTurn turn, PendingRequests pending, long revision)

@@ -7,22 +7,28 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.Actors.Routing;
 
 /// <summary>
-/// Gathers commands while a round is under way, and then passes them on in order (docs/internals/architecture.md, "Rounds"). Plain puts
-/// of this node's callers leave as batches. A leader's round ends when its last command is applied. A follower's round is a write to its
-/// log, so its commands travel with the acknowledgement.
+/// Implements group commit for <see cref="RequestRouter"/>: collects commands while the previous batch is in flight, and then releases them
+/// together, in order.
 /// </summary>
-/// <param name="context">The clock, and the write to the log.</param>
-/// <param name="node">The limits and the feature level.</param>
-/// <param name="pending">Takes the requests when they leave.</param>
+/// <remarks>
+/// On the leader, a batch is in flight until its last command is applied. On a follower, commands wait for the current write to its log, so
+/// that they are forwarded together with the acknowledgement of that write. Plain puts from this node's own callers are also combined into
+/// a single <see cref="PutBatch"/> command (docs/internals/architecture.md, "Group commit").
+/// </remarks>
+/// <param name="context">Provides the clock and the state of the current log write.</param>
+/// <param name="node">Provides the limits and the feature level.</param>
+/// <param name="pending">Tracks the requests once they are released.</param>
 /// <param name="route">Routes a pending request.</param>
 internal sealed class NextRound(ActorHost context, Replica node, PendingRequests pending, Action<Request> route)
 {
-    /// <summary>Beyond this size, the cost of a round is small beside that of its commands.</summary>
+    /// <summary>
+    /// A batch of this size is released immediately, because its fixed cost is then small compared with that of its commands.
+    /// </summary>
     private const int MaxBytes = 128 << 10;
 
     /// <summary>
-    /// This many commands cost about as much as a round. Once in each round they need not wait, so that the leader and its followers work
-    /// in parallel.
+    /// This many commands cost about as much as the fixed cost of a batch. Once per batch in flight, they are released early, so that the
+    /// leader and its followers work in parallel (pipelining).
     /// </summary>
     public const int OverlapCommands = 24;
 
@@ -35,7 +41,7 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
     private int _putBytes;
     private long _lastProposedId;
 
-    /// <summary>The last command of the leader's round, or zero.</summary>
+    /// <summary>The request ID of the last command in the leader's batch in flight, or zero.</summary>
     private long _roundEndId;
     private bool _hasOverlapped;
 
@@ -49,7 +55,7 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
 
     public void OnProposed(long requestId) => _lastProposedId = requestId;
 
-    /// <summary>Called when a command was applied, replaced or refused.</summary>
+    /// <summary>Called when a command was applied, overwritten in the log or rejected.</summary>
     public void OnEnded(long requestId)
     {
         if (requestId != _roundEndId) return;
@@ -79,7 +85,8 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
 
     private void Release()
     {
-        // A batch stays pending until all its callers have given up, so they could exceed the limits of the node.
+        // Do not combine puts when the node is full. A combined request stays pending until all its callers have cancelled, so it could
+        // exceed the node's limits.
         var formsBatches = _commands.Count > 1 && !pending.IsFull && node.View.State.View.Level >= FeatureLevel.PutBatches;
         foreach (var command in _commands)
         {
@@ -104,7 +111,7 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
         if (leader.IsNone) return false;
         if (leader != node.Self) return context.LogWrite.TryAwait(context.Now);
 
-        // The ProcessorGate gathers these commands itself.
+        // The ProcessorGate batches processor commands itself.
         if (_commands[^1].Processor is not null) return false;
         if (context.IsQuorumFar || !_proposed.TryAwait(context.Now)) return false;
         if (_hasOverlapped || _commands.Count < OverlapCommands) return true;

@@ -16,7 +16,11 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Routing;
 
-/// <summary>Passes requests to the <see cref="RequestRouter"/>, and all other events to the duties.</summary>
+/// <summary>
+/// The front-end actor of a node. It passes client requests, including those forwarded by followers, to the <see cref="RequestRouter"/>. It
+/// also hosts the node's background tasks (<see cref="IDuty"/>), such as lease expiry, automatic compaction and alarms, and notifies them
+/// of ticks, role changes and peer messages.
+/// </summary>
 internal sealed class NodeActor : TurnActor
 {
     private readonly ActorHost _context;
@@ -31,20 +35,37 @@ internal sealed class NodeActor : TurnActor
         : base(context, node.Options.Limits.TurnMessages)
     {
         (_context, _pending) = (context, pending);
-        var duty = _dutyContext = new(node, () => context.Now, SendDutyWork) { Clock = context.Time };
-        var space = new SpaceAlarms(duty);
-        var repair = new StateRepair(duty);
-        var admission = new WriteAdmission(duty);
-        var leases = new LeaseKeeper(duty, () => space.HasRoom, admission);
+        _dutyContext = new(node, () => context.Now, SendDutyWork) { Clock = context.Time };
+        var taskContext = _dutyContext;
+        var space = new SpaceAlarms(taskContext);
+        var repair = new StateRepair(taskContext);
+        var admission = new WriteAdmission(taskContext);
+        var leases = new LeaseKeeper(taskContext, () => space.HasRoom, admission);
 
-        // The leases come after the other duties that can hold a request back, because admitting a request changes them.
+        // The lease task comes after all other tasks that can hold back a request, because admitting a request changes its state.
         _duties =
         [
-            new MemberLinks(duty), repair, new Withdrawal(duty), new LevelRollout(duty), new LateCopies(duty), admission, space,
-            new ProcessorRollout(duty), leases, new AutoCompaction(duty), new StateChecks(duty, repair), new QuorumProblems(duty),
-            new MemberDifferences(duty), new MachineProblems(duty), new CorruptionProblem(duty), new MemberSurveys(duty),
-            new WriteExpiry(duty), new DescriptorWatch(duty, node.Descriptors),
-            new HeapWatch(duty, context.Lifetime, pending.Memory), new JournalStamps(duty, space.Journals), new OlderLeaderCheck(duty),
+            new MemberLinks(taskContext),
+            repair,
+            new Withdrawal(taskContext),
+            new LevelRollout(taskContext),
+            new LateCopies(taskContext),
+            admission,
+            space,
+            new ProcessorRollout(taskContext),
+            leases,
+            new AutoCompaction(taskContext),
+            new StateChecks(taskContext, repair),
+            new QuorumProblems(taskContext),
+            new MemberDifferences(taskContext),
+            new MachineProblems(taskContext),
+            new CorruptionProblem(taskContext),
+            new MemberSurveys(taskContext),
+            new WriteExpiry(taskContext),
+            new DescriptorWatch(taskContext, node.Descriptors),
+            new HeapWatch(taskContext, context.Lifetime, pending.Memory),
+            new JournalStamps(taskContext, space.Journals),
+            new OlderLeaderCheck(taskContext),
         ];
         _router = new(context, node, pending, _duties, leases, _forElection);
     }
@@ -56,7 +77,7 @@ internal sealed class NodeActor : TurnActor
             case RequestInbox inbox: Accept(_inbox = inbox); break;
             case RequestCancelled(var request): _pending.Cancel(request); break;
 
-            // The end of the turn passes on the commands that have waited.
+            // This message only wakes the actor: EndTurn releases the commands that were waiting for the log write.
             case RoundEnded: break;
             case StateApplied applied: OnStateApplied(applied); break;
             case ElectionTurn turn: OnElectionTurn(turn); break;
@@ -105,7 +126,9 @@ internal sealed class NodeActor : TurnActor
         else receiver.Tell(message);
     }
 
-    /// <summary>Takes one turn's worth of requests. The rest waits until the other actors have run and their messages are sent.</summary>
+    /// <summary>
+    /// Accepts as many requests as fit in this mailbox batch. The rest wait until the other actors have run and their messages are sent.
+    /// </summary>
     private void Accept(RequestInbox inbox)
     {
         while (inbox.Take() is { } request)

@@ -9,22 +9,29 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Routing;
 
-/// <summary>Answers a request once this node has applied the entry that the answer depends on.</summary>
+/// <summary>
+/// Completes requests for <see cref="RequestRouter"/> once this node has applied the log entry that the response depends on. For a
+/// linearizable read, that entry is the read index. Waits for entries that are not applied yet are registered with the
+/// <see cref="StorageActor"/>.
+/// </summary>
 internal sealed class RequestAnswers(ActorHost context, Replica node, PendingRequests pending, LeaseKeeper leases)
 {
     private readonly List<(long RequestId, long Index)> _waits = [];
 
-    /// <summary>Whether this node leads, as far as the NodeActor has heard.</summary>
+    /// <summary>Whether this node is the leader, according to the last status that the <see cref="NodeActor"/> received.</summary>
     public bool IsLeading { get; set; }
 
-    /// <summary>Tells the StorageActor which indexes this turn's requests wait for.</summary>
+    /// <summary>Sends the waits collected in this mailbox batch to the <see cref="StorageActor"/>.</summary>
     public void Flush()
     {
         if (_waits.Count > 0) context.Storage.Tell(new AwaitIndexes([.. _waits]));
         _waits.Clear();
     }
 
-    /// <summary>For a forwarded query, the leader returns only the index, and the follower answers itself (dissertation §6.4).</summary>
+    /// <summary>
+    /// Continues reads that a quorum has confirmed (ReadIndex). For a forwarded query, the leader returns only the index, and the follower
+    /// serves the read itself (dissertation §6.4).
+    /// </summary>
     public void OnReadsConfirmed(ReadReady ready)
     {
         foreach (var id in ready.RequestIds)
@@ -37,7 +44,10 @@ internal sealed class RequestAnswers(ActorHost context, Replica node, PendingReq
         }
     }
 
-    /// <summary>A request that must wait always asks the StorageActor, whose answer follows the lease changes up to the index.</summary>
+    /// <summary>
+    /// Responds to a lease request. If that is not possible at once, it always waits through the <see cref="StorageActor"/>, whose
+    /// notification arrives after the lease changes up to the index.
+    /// </summary>
     private void AnswerLease(long index, Request request)
     {
         if (leases.TryAnswerAtOnce(request) is not { } result) Await(index, request);
@@ -56,7 +66,7 @@ internal sealed class RequestAnswers(ActorHost context, Replica node, PendingReq
         _waits.Add((request.Id, index));
     }
 
-    /// <summary>Answers a command that this node has applied as the leader.</summary>
+    /// <summary>Responds to a command that this node has applied as the leader.</summary>
     public void Complete(Request request, CommandResult result, long index, bool isFromEntry)
     {
         if (pending.HandleExpiry(request, result) || !pending.Remove(request)) return;
@@ -65,7 +75,7 @@ internal sealed class RequestAnswers(ActorHost context, Replica node, PendingReq
         else request.ReplyTo.Answer(result);
     }
 
-    /// <summary>Answers a request whose index is applied.</summary>
+    /// <summary>Responds to a request whose index is applied.</summary>
     public void Answer(Request request)
     {
         if (request.Result is { } kept)
@@ -82,7 +92,7 @@ internal sealed class RequestAnswers(ActorHost context, Replica node, PendingReq
             return;
         }
 
-        // The view comes first, because an entry that differs is noticed before it is published.
+        // Read the view before checking for divergence, because a diverged entry is detected before its state is published.
         var view = node.View.State.View;
         if (result is null && StateRepair.FindRefusal(node, request) is { } refusal) pending.Fail(request, refusal.Error, refusal.Reason!);
         if (!pending.Remove(request)) return;

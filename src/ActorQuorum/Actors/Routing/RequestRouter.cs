@@ -8,7 +8,17 @@ using ActorQuorum.Requests;
 
 namespace ActorQuorum.Actors.Routing;
 
-/// <summary>Takes each request to the local core, the published state or the leader, and answers it exactly once.</summary>
+/// <summary>Routes the requests that arrive at the <see cref="NodeActor"/>, and responds to each exactly once.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item>A serializable read is served from the local state.</item>
+/// <item>Commands are batched (group commit), and linearizable reads that arrive together share one ReadIndex request.</item>
+/// <item>Admission control can defer or reject a request.</item>
+/// <item>The leader passes the request to its Raft core, and a follower forwards it to the leader. Without a leader, it waits.</item>
+/// <item>The response is sent once this node has applied the entry that it depends on.</item>
+/// </list>
+/// After a leader change or a lost connection, <see cref="PendingRequests"/> decides whether a request is safe to retry.
+/// </remarks>
 internal sealed class RequestRouter(
     ActorHost context, Replica node, PendingRequests pending, IDuty[] duties, LeaseKeeper leases, List<object> forElection)
 {
@@ -64,13 +74,15 @@ internal sealed class RequestRouter(
             Accept(new(forward.Kind, Consistency.Linearizable, forward.Payload, forward.Timeout, reply) { IsForwarded = true });
     }
 
-    /// <summary>Handles the leader's answer. A client gets it only once this node has applied what the answer depends on.</summary>
+    /// <summary>
+    /// Handles the leader's reply to a forwarded request. The client gets it only once this node has applied the entry that it depends on.
+    /// </summary>
     public void OnReply(MemberId from, ForwardReply reply)
     {
         node.Memory.RecordArrays(reply.Result?.Payload.Length ?? 0, RequestOutbox.RemotingCopies);
         if (pending.Find(reply.RequestId) is not { Result: null } request) return;
 
-        // Accept a former leader's result too, because the new leader cannot repeat a large one.
+        // Accept a former leader's result too, because the new leader cannot reproduce a large result for a retry.
         var isLateResult = request.MayBeApplied && reply.Result is { IsSuccess: true };
         if (!isLateResult && (request.Stage != RequestStage.Forwarded || request.SentTo != from)) return;
         if (reply.Result is { } result) pending.KeepResult(request, result);
@@ -101,12 +113,13 @@ internal sealed class RequestRouter(
         if (turn.Membership is { } membership) MembershipAnswers.Deliver(membership, pending, node.View.State.View.Revision);
         foreach (var ready in turn.Reads) _answers.OnReadsConfirmed(ready);
 
-        // A former leader may never answer. This node's own core refuses the queries that it still has.
+        // A former leader may never reply. Queries in this node's own Raft core are left alone, because the core rejects them itself.
         foreach (var request in hasNewLeader ? pending.GetSent() : [])
             if (request.CanRepeat && request.SentTo != _leader && !(request.IsQuery && request.SentTo == node.Self))
                 pending.OnLeaderLost(request, "the leader has changed");
 
-        // Requests that the leader's core refused during a transfer wait for the next tick. Retrying now would be a busy loop.
+        // Requests that the leader's core rejected during a leadership transfer wait for the next tick, because retrying now would be a
+        // busy loop.
         if (hasNewLeader || (_leader != node.Self && (!turn.Refused.IsEmpty || turn.Membership is not null))) RouteWaiting();
     }
 
@@ -126,7 +139,7 @@ internal sealed class RequestRouter(
         }
     }
 
-    /// <summary>Answers a forwarded put from this node's own state machine, which gets the same result as the leader's.</summary>
+    /// <summary>Responds to a forwarded put from this node's own state machine, which computes the same result as the leader's.</summary>
     public void OnOwnWriteApplied(OwnWrite write)
     {
         if (_session.Find(write.Number) is not { } request) return;
@@ -134,7 +147,10 @@ internal sealed class RequestRouter(
         else if (pending.Remove(request)) request.ReplyTo.Answer(write.Result);
     }
 
-    /// <summary>A snapshot may include forwarded commands that the leader will not answer. A retry returns their results.</summary>
+    /// <summary>
+    /// Handles an installed snapshot, which may include forwarded puts that <see cref="OnOwnWriteApplied"/> was to complete. A retry
+    /// returns their results.
+    /// </summary>
     public void OnEntriesSkipped()
     {
         foreach (var request in pending.GetSent().Where(request => request is { Stage: RequestStage.Forwarded, AnswersItself: true }))
@@ -163,7 +179,7 @@ internal sealed class RequestRouter(
                 Route(request);
     }
 
-    /// <summary>Sends what the turn has collected.</summary>
+    /// <summary>Sends the commands, reads and replies that were collected in this mailbox batch.</summary>
     public void Flush()
     {
         Next.EndTurn(_leader);
@@ -204,7 +220,10 @@ internal sealed class RequestRouter(
         Next.OnEnded(requestId);
     }
 
-    /// <summary>A batch that has met an obstacle goes on as single puts. Each is then admitted, and can be cancelled, by itself.</summary>
+    /// <summary>
+    /// Splits a combined put request that was held back, so that each put is admitted and cancelled separately. Returns false for other
+    /// requests.
+    /// </summary>
     private bool TryRouteEach(Request request)
     {
         if (pending.Split(request) is not { } puts) return false;
@@ -212,7 +231,9 @@ internal sealed class RequestRouter(
         return true;
     }
 
-    /// <summary>Combines the reads of a turn into one request, because a single read index is valid for all of them.</summary>
+    /// <summary>
+    /// Combines the linearizable reads of a mailbox batch into one request, because a single read index is valid for all of them.
+    /// </summary>
     private void RouteReads()
     {
         if (_reads.Count == 0) return;
@@ -235,7 +256,7 @@ internal sealed class RequestRouter(
         {
             if (TryRouteEach(request)) return;
 
-            // A full store must not refuse the retry of a write that has succeeded.
+            // A full store must not reject the retry of a write that has already succeeded.
             if (request.Kind == RequestKind.Command && node.Store.Retries.FindEarlierResult(request.Outgoing) is { } earlier
                 && node.View.State is var state && state.View.Revision >= earlier.Revision && !node.IsDivergent)
                 _answers.Complete(request, earlier, state.AppliedIndex, isFromEntry: false);
@@ -274,7 +295,7 @@ internal sealed class RequestRouter(
     {
         if (pending.Admit(request) is { } full) return full;
 
-        // The duties come last, because they reserve disk space for a command that they admit.
+        // Ask the background tasks last, because they reserve disk space for a command that they admit.
         if (request.Kind == RequestKind.Command && _leader == node.Self && _growth.Admit(request) is { } wait) return wait;
         foreach (var duty in duties)
             if (duty.Admit(request) is { } hold)

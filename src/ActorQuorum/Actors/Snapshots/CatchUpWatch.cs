@@ -2,13 +2,16 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <summary>Reports a problem while this node refuses the leader's snapshots, or needs one after another.</summary>
+/// <summary>
+/// Reports <see cref="ProblemKind.CannotCatchUp"/> for <see cref="SnapshotReceiver"/> while this follower rejects the leader's snapshots,
+/// or needs one snapshot after another because the leader truncates its log faster than a snapshot can be transferred.
+/// </summary>
 internal sealed class CatchUpWatch(ActorHost context, Replica node)
 {
-    /// <summary>The second snapshot in a row can be bad luck.</summary>
+    /// <summary>How many consecutive snapshots are tolerated. A second one can be bad luck.</summary>
     private const int MaxInRow = 2;
 
-    /// <summary>A snapshot that is offered this soon after an installation counts as in a row.</summary>
+    /// <summary>A snapshot that is offered this soon after an installation counts as consecutive.</summary>
     private static readonly TimeSpan s_rowPause = TimeSpan.FromSeconds(30);
 
     private TimeSpan _installedAt;

@@ -16,21 +16,27 @@ internal static class SnapshotChunks
     }
 }
 
-/// <summary>Reads one chunk of a snapshot that is being sent, on the disk thread.</summary>
+/// <summary>
+/// A disk thread job that reads one chunk of a snapshot for <see cref="SnapshotSender"/>. The file may be an
+/// <see cref="ExpandedSnapshot"/>, whose bytes are generated on demand from the store's SSTables and value files, so that measuring it or
+/// seeking in it takes several jobs.
+/// </summary>
 internal sealed class ChunkRead(IFile file, long offset, int length)
 {
     public long Offset => offset;
 
-    /// <summary>The transfer may have to go back this far.</summary>
+    /// <summary>How many bytes before the offset must stay readable, because the sender may have to resend them.</summary>
     public int InFlightBytes { get; init; }
 
-    /// <summary>Null if the read has failed, or has only come closer to the offset at which a transfer resumes.</summary>
+    /// <summary>The chunk. Null if the read has failed, or if the job has only made progress in seeking to the offset.</summary>
     public byte[]? Bytes { get; private set; }
 
     /// <summary>A <see cref="ValueUnavailableException"/> or a <see cref="SnapshotDamagedException"/>, or null.</summary>
     public IOException? Damage { get; private set; }
 
-    /// <summary>Returns the transfer id: the start of the stored file's hash, combined with what the transfer leaves out.</summary>
+    /// <summary>
+    /// Returns the transfer ID: the first 8 bytes of the stored file's hash, XORed with the base revision of an incremental transfer.
+    /// </summary>
     public static ulong ReadTransferId(IFile file)
     {
         var stored = (file as ExpandedSnapshot)?.Index ?? file;
@@ -39,7 +45,7 @@ internal sealed class ChunkRead(IFile file, long offset, int length)
         return BinaryPrimitives.ReadUInt64LittleEndian(hash) ^ (ulong)((file as ExpandedSnapshot)?.Since ?? 0);
     }
 
-    /// <summary>Takes a step toward the length of a snapshot, and returns any damage.</summary>
+    /// <summary>Performs one step of computing the snapshot's length. Returns the exception if it finds corruption.</summary>
     public static IOException? Measure(ExpandedSnapshot file)
     {
         try

@@ -3,7 +3,9 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <summary>The state of a snapshot that a leader sends to this node.</summary>
+/// <summary>
+/// The progress of one snapshot transfer from the leader to this node. <see cref="SnapshotReceiver"/> and its disk thread jobs update it.
+/// </summary>
 internal sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, string path, TimeSpan now)
 {
     public MemberId From { get; set; } = from;
@@ -17,10 +19,12 @@ internal sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, strin
     /// <inheritdoc cref="TransferRoom.MayDiscard"/>
     public bool MayDiscard { get; set; }
 
+    /// <summary>Whether files of the current state were deleted to free space for this transfer.</summary>
     public bool HasDiscarded { get; set; }
 
     public bool HasRoom { get; set; }
 
+    /// <summary>Whether the temporary files are open, so that chunks can be accepted.</summary>
     public bool IsOpen { get; set; }
 
     /// <summary>Whether all bytes have arrived. The snapshot may not be verified or installed yet.</summary>
@@ -38,6 +42,7 @@ internal sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, strin
 
     public bool IsDiskFull { get; set; }
 
+    /// <summary>A description of the corruption that verification has found, or null.</summary>
     public string? Damage { get; set; }
 
     /// <summary>Why this node cannot use the snapshot although it is intact, or null.</summary>

@@ -3,7 +3,9 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <summary>The state of a snapshot that is sent to a follower.</summary>
+/// <summary>
+/// The progress of one snapshot transfer from this leader to a follower. <see cref="SnapshotSender"/> keeps one per follower.
+/// </summary>
 internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snapshot, IFile file, TimeSpan now)
 {
     public MemberId To { get; } = to;
@@ -18,13 +20,16 @@ internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snap
 
     public long SizeBytes { get; set; }
 
-    /// <summary>Whether the follower has not named its snapshot yet.</summary>
+    /// <summary>
+    /// Whether the follower has yet to report which snapshot it already has, which is the base of an incremental transfer.
+    /// </summary>
     public bool AwaitsBase { get; set; }
 
     public TimeSpan NextQuestion { get; set; }
 
     public ulong Id { get; set; }
 
+    /// <summary>Whether <see cref="SizeBytes"/> and <see cref="Id"/> are known, so that the snapshot can be offered.</summary>
     public bool IsReady { get; set; }
 
     /// <summary>Whether the follower has replied to the offer with a start offset.</summary>
@@ -38,7 +43,7 @@ internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snap
 
     public int DamageReports { get; set; }
 
-    /// <summary>How many times the follower rejected the complete snapshot as damaged.</summary>
+    /// <summary>How many times the follower rejected the complete snapshot as corrupt.</summary>
     public int DamagedTransfers { get; set; }
 
     /// <summary>How many times the follower reported fewer bytes than it had already acknowledged.</summary>
@@ -48,6 +53,7 @@ internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snap
 
     public TimeSpan LastHeard { get; set; } = now;
 
+    /// <summary>The start of the retransmission timer, which restarts when the follower acknowledges bytes or an offer.</summary>
     public TimeSpan LastAdvance { get; set; } = now;
 
     /// <summary>When the follower last received new bytes or lost some.</summary>

@@ -8,9 +8,15 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <summary>
-/// Turns a complete transfer into a snapshot of this node, on the disk thread. Nothing takes effect before <see cref="Commit"/>.
-/// </summary>
+/// <summary>Converts a fully received snapshot into this node's own files, for <see cref="SnapshotReceiver"/>.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item><see cref="Prepare"/> verifies the transfer on the disk thread, moves its large values and keys to local value files and SSTables,
+/// writes a snapshot that refers to them, and loads the state if memory allows.</item>
+/// <item><see cref="Commit"/> renames that snapshot into place. Until then, <see cref="Abandon"/> can undo everything.</item>
+/// <item><see cref="Install"/> switches the state machine to the new state.</item>
+/// </list>
+/// </remarks>
 internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRoom room, IncomingTransfer incoming) : IStateRestore
 {
     private readonly string _path = disk.Snapshots.GetPartPath(incoming.Offer.Transfer, "-new");
@@ -22,13 +28,20 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
 
     public SnapshotHeader Head { get; private set; } = null!;
 
-    /// <summary>False if the heap has no room for the new state next to the current one. The node must then restart to load it.</summary>
+    /// <summary>
+    /// False if the heap cannot hold both the new state and the current one. The node must then restart to load the snapshot.
+    /// </summary>
     public bool IsLoaded => _restore is not null;
 
-    /// <summary>Whether the file has format 2 without needing it. It could then not serve as a backup.</summary>
+    /// <summary>
+    /// Whether the file uses format 2 (references to other files) although it refers to none. That format cannot serve as a backup.
+    /// </summary>
     public bool HasUnusedFormat => _references is { Files.Count: 0 };
 
-    /// <summary>Returns the snapshot that a transfer can continue. A node that may need a repair has none.</summary>
+    /// <summary>
+    /// Returns the local snapshot on which an incremental transfer can build. Returns null if there is none, or if the node may need a
+    /// repair.
+    /// </summary>
     public static (SnapshotFile Snapshot, FileList Keys)? FindBase(Replica node) =>
         node.Snapshots?.Newest is { References.Keys: FileList { Runs.Damaged: null } keys } snapshot && !node.IsIndexDamaged
         && node.Store.Values is { Blocking: null, Damaged.Lost: { Count: 0, WantedSnapshotIndex: 0 } } values
@@ -36,10 +49,10 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
             ? (snapshot, keys)
             : null;
 
-    /// <summary>Verifies and stores the snapshot. Returns why this node cannot use it although it is intact, or null.</summary>
-    /// <exception cref="SnapshotDamagedException">The transfer is damaged.</exception>
+    /// <summary>Verifies and stores the snapshot. Returns null, or the reason why this node cannot use it although it is intact.</summary>
+    /// <exception cref="SnapshotDamagedException">The transfer is corrupt.</exception>
     /// <exception cref="NewerFormatException">This release cannot read it.</exception>
-    /// <exception cref="DiskFullException">The disk has no room.</exception>
+    /// <exception cref="DiskFullException">The disk is full.</exception>
     public string? Prepare()
     {
         using var reader = new SnapshotReader(incoming.File!, incoming.Path, withHash: true);
@@ -50,7 +63,7 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
             throw reader.Damaged($"it ends at entry {head.Index}, but was offered with entry {offer.Index}");
         if (head.HasReferences) throw reader.Damaged("it refers to the value files of a data directory");
 
-        // Only complete and durable files are shared.
+        // Seal the open value file, because the new state can reuse only complete and durable files.
         node.Store.Values?.Writer.Seal();
         _values = node.Store.Values is { } values ? new(values, RequireRoom) : null;
         var state = StateHead.Read(reader, node.Store.Commands.SupportedLevel);
@@ -89,7 +102,9 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
         _values?.Release();
     }
 
-    /// <summary>The leader's keys are in index files, so they may not fit into memory.</summary>
+    /// <summary>
+    /// Streams the keys into SSTables. This is used when the leader keeps its keys on disk, because they may not fit in memory.
+    /// </summary>
     private string? ImportKeys(SnapshotReader reader, StateHead state)
     {
         var earlier = state.Since > 0 ? FindBase(node) : null;
@@ -141,7 +156,9 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
         SnapshotFile.ReadState(reader, _restore, node.Store.Values, []);
     }
 
-    /// <summary>Like a snapshot that the node takes, this one may use half of the reserve.</summary>
+    /// <summary>
+    /// Throws unless this many bytes can be written. Like a locally taken snapshot, this one may use half of the disk reserve.
+    /// </summary>
     private void RequireRoom(long bytes)
     {
         if (!room.TryMake(incoming, bytes + (node.Options.Log.ReserveBytes / 2))) throw new DiskFullException(_path);

@@ -2,10 +2,11 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <summary>
-/// How many bytes of a snapshot may be unacknowledged. It is twice what the link delivers in its shortest round trip, so it fills a long
-/// link, and heartbeats wait behind it for about one round trip. One chunk at a time is timed.
-/// </summary>
+/// <summary>The flow control window of a snapshot transfer: how many bytes <see cref="SnapshotSender"/> may have unacknowledged.</summary>
+/// <remarks>
+/// The window is twice the bandwidth-delay product (the delivery rate times the shortest round trip), measured on one chunk at a time. That
+/// saturates a high-latency link, while heartbeats queue behind the chunks for only about one round trip.
+/// </remarks>
 internal sealed class SendWindow
 {
     /// <summary>A full window of this size delays heartbeats by 21 ms on a 100 Mbit/s link.</summary>
@@ -34,7 +35,7 @@ internal sealed class SendWindow
         PeakBytes = Math.Max(PeakBytes, SizeBytes);
     }
 
-    /// <summary>Begins again after a loss.</summary>
+    /// <summary>Shrinks the window to its minimum after a lost message.</summary>
     public void Reset()
     {
         _timed = null;

@@ -7,7 +7,14 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <summary>Exports snapshots. All waiting callers share the next snapshot, and the number of exports is limited.</summary>
+/// <summary>
+/// Provides snapshots to callers that save a backup, such as <c>aq snapshot save</c>. It runs in the <see cref="UpkeepActor"/>.
+/// </summary>
+/// <remarks>
+/// A request waits for the next snapshot to start, for that snapshot to be written, and for its size to be computed. The caller then gets a
+/// <see cref="SnapshotExport"/> to read. All waiting callers share one snapshot, and the number of exports is limited, because each export
+/// keeps its snapshot's files on disk.
+/// </remarks>
 internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker)
 {
     /// <summary>The maximum number of callers that wait for a snapshot or read one.</summary>
@@ -16,7 +23,7 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
     /// <summary>The maximum number of exported snapshots on disk or in memory, including superseded ones.</summary>
     private const int MaxExportedSnapshots = 2;
 
-    /// <summary>How often to check whether the disk has room to keep a superseded snapshot that is still being read.</summary>
+    /// <summary>How often to check whether the disk has space to keep a superseded snapshot that is still being read.</summary>
     private static readonly TimeSpan SpaceCheckPeriod = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan s_startTimeout = TimeSpan.FromSeconds(10);
@@ -108,7 +115,10 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
         });
     }
 
-    /// <summary>A backup begins with its size. With index files, finding that takes a pass over them.</summary>
+    /// <summary>
+    /// Computes the export's size in steps, because a backup begins with its size. If the keys are in SSTables, this takes a pass over
+    /// them.
+    /// </summary>
     private void Measure(ExportRequest request, SnapshotFile snapshot, IFile file, IOException? damage = null)
     {
         if (file is ExpandedSnapshot { IsMeasured: false } expanded && damage is null && _measured.Contains(request))

@@ -10,10 +10,22 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <summary>Receives a leader's snapshot into temporary files, verifies it, and installs it if the Raft core accepts it.</summary>
+/// <summary>
+/// The follower's side of Raft's InstallSnapshot (§7). It runs in the <see cref="UpkeepActor"/>, and <see cref="SnapshotSender"/> is its
+/// counterpart.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>If asked, it reports which snapshot it already has, so that the leader can send only the later changes.</item>
+/// <item>It replies to the leader's offer with the offset to start at, so an interrupted transfer resumes.</item>
+/// <item>It appends each chunk to temporary files, and acknowledges it.</item>
+/// <item><see cref="ReceivedSnapshot"/> verifies the complete snapshot and converts it to local files.</item>
+/// <item>If the Raft core accepts the snapshot, it is committed, and the <see cref="StorageActor"/> installs it.</item>
+/// </list>
+/// </remarks>
 internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDisk disk)
 {
-    // One part is all the extra space that a transfer needs while its values move to value files.
+    // A transfer is stored in parts, so that it needs only one part of extra space while its values move to value files.
     private const long MinPartBytes = 1 << 10;
     private const long MaxPartBytes = 16 << 20;
     private const int MaxParts = 4096;
@@ -28,7 +40,8 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     /// <summary>The last transfer whose snapshot was installed here.</summary>
     private ulong? _installedTransfer;
 
-    // A transfer that continues this node's snapshot must not discard its values. If it has no room, the next one is complete.
+    // An incremental transfer builds on this node's files, so it must not delete them to free space. If it does not fit, the next transfer
+    // is a full one.
     private bool _hasNamedBase;
     private bool _lackedRoomForBase;
 
@@ -36,7 +49,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
 
     public bool IsReceiving => _incoming is not null;
 
-    /// <summary>Whether values were deleted to make room for the current transfer. Healing them would use that room again.</summary>
+    /// <summary>Whether files were deleted to free space for the current transfer. Repairing them would use up that space again.</summary>
     public bool HasDiscarded => _incoming is { IsOpen: true, HasDiscarded: true };
 
     public void OnBaseWanted(MemberId from)
@@ -83,7 +96,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     }
 
     /// <summary>
-    /// Forgets a transfer whose sender is silent, so that a leader of a lower term is no longer refused. The file is kept until this node's
+    /// Drops a transfer whose sender is silent, so that a leader of a lower term is no longer rejected. The file is kept until this node's
     /// next snapshot, so that the transfer can resume.
     /// </summary>
     public void Continue()
@@ -236,7 +249,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     {
         var received = new ReceivedSnapshot(node, disk, _room, incoming);
 
-        // The parts now turn into files that the disk's account counts by itself.
+        // The parts are about to be converted into files that the disk budget already counts.
         node.Disk?.TransferBytes = 0;
         try
         {
@@ -244,7 +257,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
         }
         catch (NewerFormatException newer)
         {
-            // If this were reported as damage, the leader would discard its intact snapshot.
+            // If this were reported as corruption, the leader would discard its intact snapshot.
             incoming.Refusal = newer.Message;
         }
         catch (ValueUnavailableException own)

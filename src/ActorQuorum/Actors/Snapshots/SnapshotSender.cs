@@ -11,17 +11,27 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <summary>Sends a snapshot to a follower: an offer, then chunks. At most one window of chunks is unacknowledged.</summary>
+/// <summary>
+/// The leader's side of Raft's InstallSnapshot (§7). It runs in the <see cref="UpkeepActor"/>, and <see cref="SnapshotReceiver"/> is its
+/// counterpart.
+/// </summary>
 /// <remarks>
-/// The follower answers an offer with the offset at which to continue, so a repeated offer repairs any lost message. The core hears
-/// <c>SnapshotSent</c> or <c>SnapshotFailed</c>, unless it has withdrawn or replaced its request. The file stays until the transfer ends.
+/// <list type="number">
+/// <item>If the keys are in SSTables, it asks which snapshot the follower already has, in order to send only the later changes.</item>
+/// <item>It offers the snapshot, and the follower replies with the offset at which to continue.</item>
+/// <item>It sends chunks at a limited rate, with at most one <see cref="SendWindow"/> unacknowledged. Repeating the offer recovers from any
+/// lost message.</item>
+/// <item>It reports <c>SnapshotSent</c> or <c>SnapshotFailed</c> to the Raft core, unless the core has cancelled or replaced its
+/// request.</item>
+/// </list>
+/// The snapshot file is kept until the transfer ends.
 /// </remarks>
 internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker)
 {
     /// <summary>The maximum number of concurrent transfers. They share one rate limit, so allowing more would not be faster.</summary>
     private const int MaxTransfers = 2;
 
-    /// <summary>How many times the follower can report damaged or lost bytes before the leader gives up.</summary>
+    /// <summary>How many times the follower can report corrupt or lost bytes before the transfer fails.</summary>
     private const int MaxRetries = 4;
 
     /// <summary>The minimum rate at which a follower is expected to verify a received snapshot.</summary>
@@ -58,7 +68,9 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
         + "on all members. Alternatively, reduce the write load until the member has caught up.",
         node.NameOf(to), node.Name, node.SnapshotOptions.HeldEntries, node.SnapshotOptions.HeldSizeBytes);
 
-    /// <summary>Sends a snapshot to a follower that cannot apply an entry, or has no room for the next ones.</summary>
+    /// <summary>
+    /// Handles a follower's own request for a snapshot, sent when it cannot apply an entry or has no disk space for more entries.
+    /// </summary>
     public void OnWanted(MemberId from, long index)
     {
         var core = node.View.Core;
@@ -84,7 +96,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
             if (_transfers.Count == MaxTransfers) return;
             if (disk.Snapshots.Newest?.Header.Metadata.Term > request.Term)
             {
-                // A later leader has added entries while the request waited. The core withdraws only its own requests.
+                // A later leader has added entries while the request waited. Drop it here, because the core cancels only its own requests.
                 _queued.Remove(request.To);
             }
             else if (disk.Snapshots.Newest is { } newest && newest.Header.Index >= request.MinIndex)
@@ -102,7 +114,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
         if (isMissing) context.Storage.Tell(SnapshotRequested.Instance);
     }
 
-    /// <summary>Gives up the transfers that were waiting for a new snapshot.</summary>
+    /// <summary>Fails the transfers that were waiting for a new snapshot.</summary>
     public void FailQueued()
     {
         foreach (var to in _queued.Keys) context.Election.Tell(new SnapshotFailed(to));
@@ -117,7 +129,10 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
         if (!transfer.AwaitsBase) Prepare(transfer);
     }
 
-    /// <summary>Members have different files for the same state, so a transfer leaves out revisions instead of files.</summary>
+    /// <summary>
+    /// Handles the follower's report of its newest snapshot. An incremental transfer is based on a revision rather than on files, because
+    /// members store the same state in different files.
+    /// </summary>
     public void OnBase(MemberId from, SnapshotBase known)
     {
         if (_transfers.GetValueOrDefault(from) is not { AwaitsBase: true, File: ExpandedSnapshot file } transfer) return;
@@ -168,7 +183,10 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
         }
     }
 
-    /// <summary>On a slow link, an answer is late because the chunk is still on its way. It must not be sent again.</summary>
+    /// <summary>
+    /// Postpones retransmission and timeouts while the connection is still delivering bytes, because on a slow link a reply is late when
+    /// the chunk is still in transit.
+    /// </summary>
     private void ExtendDeadlinesWhileDelivering(OutgoingTransfer transfer, TimeSpan now)
     {
         if (now - transfer.LastAdvance <= OfferPeriod || node.Peers.GetReceiptAge(transfer.To) is not { } age) return;
@@ -248,7 +266,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
         else if (damage is not null) Fail(transfer, damage.Message.TrimEnd('.'));
         else
         {
-            // Finding the offset in a large snapshot takes a while. Offers keep both sides from giving up.
+            // Seeking in a large snapshot takes a while. Repeating the offer keeps both sides from timing out.
             transfer.LastProgress = context.Now;
             Offer(transfer, context.Now);
         }
@@ -319,8 +337,8 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     }
 
     /// <summary>
-    /// Whether the follower has rejected the complete snapshot twice. The first rejection may be due to damaged bytes that the
-    /// follower kept from an earlier attempt. A second one means that this node's file is damaged.
+    /// Whether the follower has rejected the complete snapshot twice. The first rejection may be due to corrupt bytes that the follower
+    /// kept from an earlier attempt. A second one means that this node's file is corrupt.
     /// </summary>
     private static bool IsDamagedOnDisk(OutgoingTransfer transfer, SnapshotProgress damaged) =>
         damaged.Offset == 0 && transfer.Acknowledged > 0 && ++transfer.DamagedTransfers > 1;

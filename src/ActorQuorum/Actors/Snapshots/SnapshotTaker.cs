@@ -10,10 +10,21 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <summary>Writes snapshots of this node's state.</summary>
+/// <summary>
+/// Writes snapshots of this node's state to disk. It runs in the <see cref="UpkeepActor"/>, when <see cref="SnapshotTrigger"/> has captured
+/// a state.
+/// </summary>
+/// <remarks>
+/// The snapshot is written to a temporary file in rate-limited pieces, so that other disk jobs can run in between, and is then flushed and
+/// renamed into place. Afterwards the Raft core is notified, so that it can truncate the log. If the disk is full, a value is corrupt or a
+/// file is locked, only the snapshot fails and the node keeps running.
+/// </remarks>
 internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk disk)
 {
-    /// <summary>Only the first index files of a large store reach this size.</summary>
+    /// <summary>
+    /// Progress is logged each time this many bytes of SSTables are written, which happens only when a large store first moves its keys to
+    /// disk.
+    /// </summary>
     private const long ProgressBytes = 96 << 20;
 
     private static readonly TimeSpan s_warningPause = TimeSpan.FromMinutes(1);
@@ -26,7 +37,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
     /// <summary>Raised with the new snapshot.</summary>
     public event Action<SnapshotFile>? Placed;
 
-    /// <summary>Raised with the reason if the disk has no room, a value is damaged, or another program holds the file.</summary>
+    /// <summary>Raised with the reason if the disk is full, a value is corrupt, or another process has locked the file.</summary>
     public event Action<string>? Abandoned;
 
     public BlockedUpkeep Blocked { get; } = new(context, node);
@@ -56,7 +67,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
             () => OnPieceWritten(draft));
     }
 
-    /// <summary>On the disk thread. If the disk is full, a value is damaged or a file is held, only the snapshot fails.</summary>
+    /// <summary>Runs work on the disk thread, and records in the draft the errors that fail only the snapshot.</summary>
     private void RunGuarded(SnapshotDraft draft, Action work)
     {
         if (draft.Failure is not null) return;
@@ -99,8 +110,8 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
     }
 
     /// <summary>
-    /// A snapshot may use half of the reserve, because the log can be trimmed once it is written. One that lists index files may use more,
-    /// because replaced files can be deleted only after it.
+    /// Throws unless this many bytes can be written. A snapshot may use half of the disk reserve, because it lets the log be trimmed. A
+    /// snapshot that lists SSTables may use more, because replaced files can be deleted only after it.
     /// </summary>
     private void RequireRoom(SnapshotDraft draft, long bytes)
     {
@@ -136,7 +147,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
     {
         draft.IsBusy = true;
 
-        // Index files must stay until the snapshot that lists them is known.
+        // If the snapshot lists SSTables, keep the capture that pins them until the snapshot is committed.
         if (draft.References?.References.Keys is null) draft.Capture.Dispose();
         var sizeBytes = draft.Writer!.FileBytes;
         draft.Writer.Dispose();
@@ -160,7 +171,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
             node.Name, draft.Head.Metadata.Index, sizeBytes, elapsed.TotalSeconds);
         if (node.Snapshots is not null) context.Election.Tell(new SnapshotTaken(draft.Head.Metadata.Index));
 
-        // Followers that keep up still find the entries since the previous snapshot.
+        // Trim the log only up to the previous snapshot, so that followers that keep up still find the entries they need.
         if (node.Disk?.MustTrim(node.View.LogSizeBytes) == true) context.Election.Tell(new EntryUnusable(_previousIndex));
         _previousIndex = draft.Head.Index;
         context.Storage.Tell(new SnapshotEnded(elapsed));

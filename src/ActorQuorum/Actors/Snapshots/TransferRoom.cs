@@ -7,14 +7,15 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>
-/// Makes room for the leader's snapshot on a full disk, by deleting the files of the state that it replaces: first values, and then the
-/// index. The log, the term and the vote stay. If the transfer fails after all, the missing files count as damaged.
+/// Frees space on a full disk for the snapshot that <see cref="SnapshotReceiver"/> is receiving, by deleting files of the state that the
+/// snapshot will replace: first value files, and then SSTables. The log, the term and the vote are kept. If the transfer fails after all,
+/// the deleted files are treated as corrupt.
 /// </summary>
 internal sealed class TransferRoom(Replica node, UpkeepDisk disk)
 {
     /// <summary>
-    /// Whether the current state is dispensable. A committed entry that this node lacks is on a majority without it, and those members
-    /// have all earlier entries too. A node that cannot apply its next entry has no use for its state either.
+    /// Whether the current state can safely be deleted. That is so if this node lacks a committed entry, because a majority then has that
+    /// entry and all earlier ones without it. It is also so if the node cannot apply its next entry, because its state is then useless.
     /// </summary>
     public bool MayDiscard(MemberId from, SnapshotOffer offer) =>
         node.View.Core is { Trouble: not (MemberTrouble.LostEntries or MemberTrouble.Superseded) } core
@@ -22,7 +23,9 @@ internal sealed class TransferRoom(Replica node, UpkeepDisk disk)
         && (core.LastIndex < offer.Index || core.LastTerm < offer.EntryTerm
             || (node.Store.Values is { Blocking: not null } && node.View.State.AppliedIndex < offer.Index));
 
-    /// <summary>Runs on the disk thread. Returns whether this many bytes are free. It deletes nothing unless that is enough.</summary>
+    /// <summary>
+    /// Returns whether this many bytes are free, after deleting files if that is allowed and frees enough. Runs on the disk thread.
+    /// </summary>
     public bool TryMake(IncomingTransfer incoming, long bytes)
     {
         var freeBytes = disk.Snapshots.Files.GetFreeBytes(disk.Snapshots.Directory);
@@ -33,8 +36,9 @@ internal sealed class TransferRoom(Replica node, UpkeepDisk disk)
             [.. values.Files.All.Concat(values.Files.Indexes).Where(file => file is { State: not ValueFileState.Open, IsMissing: false })];
         if (freeBytes + files.Sum(file => file.SizeBytes) < bytes) return false;
 
-        // Some more room keeps the node from raising the NOSPACE alarm during the transfer.
-        var (lackingBytes, discardedBytes) = (bytes - freeBytes + node.Options.Log.ReserveBytes + (node.Disk?.KeptBytes ?? 0), 0L);
+        // Free some extra space, so that the node does not raise the NOSPACE alarm during the transfer.
+        var lackingBytes = bytes - freeBytes + node.Options.Log.ReserveBytes + (node.Disk?.KeptBytes ?? 0);
+        var discardedBytes = 0L;
         incoming.HasDiscarded = true;
         foreach (var file in files.OrderBy(file => file.State != ValueFileState.Retired).TakeWhile(_ => discardedBytes < lackingBytes))
         {

@@ -4,9 +4,13 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Storage;
 
 /// <summary>
-/// Says when the index cannot take the next entry. A backlog is no reason, because reads wait for the applying. The leader slows the
-/// writers instead, to the pace of a quorum. The limits here protect a member that is slower than that quorum.
+/// Tells <see cref="EntryApplier"/> when it must stop applying entries (a write stall) because of the key index, an LSM tree: the memtables
+/// are full, there are too many layers, or the index is corrupt.
 /// </summary>
+/// <remarks>
+/// An ordinary merge backlog causes no stall, because reads wait for entries to be applied. The leader throttles writers to the speed of a
+/// quorum instead, and the limits here only protect a member that is slower than that quorum.
+/// </remarks>
 internal sealed class ApplyBrake(ActorHost context, Replica node, SnapshotTrigger snapshots)
 {
     private const int MaxLayers = 96;
@@ -20,12 +24,17 @@ internal sealed class ApplyBrake(ActorHost context, Replica node, SnapshotTrigge
 
     private bool IsMemoryFull => snapshots.IsCapturing && node.View.State.View.Index.WaitingBytes >= node.MaxTreeBytes;
 
-    /// <summary>If merging lacks room, only the deletes and compactions in the log can help.</summary>
+    /// <summary>
+    /// Whether merges must catch up first. If they are blocked by a full disk, applying continues, because only the deletes and compactions
+    /// in the log can free space.
+    /// </summary>
     private bool HasTooManyLayers =>
         node.View.State.View.Index.Older.All.Length >= MaxLayers && !node.IsIndexDamaged
         && node.View.Problems.Find(ProblemKind.UpkeepBlocked) is null;
 
-    /// <summary>A follower with a damaged index must not get past the snapshot that it has asked for.</summary>
+    /// <summary>
+    /// Whether this follower has requested a snapshot to replace its corrupt index, and so must not apply entries beyond that snapshot.
+    /// </summary>
     private bool AwaitsSnapshot =>
         node.View.NeedsWholeIndex && node.IsIndexDamaged && node.View.Core.Leader != node.Self
         && !node.ReportsDamagedIndex(node.View.Core.Leader);

@@ -17,18 +17,25 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Storage;
 
 /// <summary>
-/// Applies committed entries in slices, because other actors share this thread, and publishes the state after each slice. A slice is
-/// limited by duration and by result size, since even a small transaction can return a large result. A command that is large or reads
-/// the disk runs on a worker thread. Applying pauses while too many new values wait to be written, and while a command needs a damaged
-/// value.
+/// The apply loop of the <see cref="StorageActor"/>: applies committed log entries to the key-value store, publishes the new state to
+/// readers, and notifies the requests that wait for those entries.
 /// </summary>
+/// <remarks>
+/// Entries are applied in time slices, because other actors share this thread. A slice is also limited by result size, since even a small
+/// transaction can return a large result. A command that is large or reads the disk continues on a worker thread.
+/// <para>Applying pauses while too many new values wait to be written, during a <see cref="ApplyBrake"/>, while the member waits for the
+/// leader's snapshot (<see cref="StateCopy"/>), and while a command needs a corrupt value. If no member can supply that value, the command
+/// stays blocked until an operator discards the value (<see cref="GiveUpDecisions"/>).</para>
+/// </remarks>
 internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters waiters, SnapshotTrigger snapshots, OutcomeCheck? handlers)
 {
     private const long AnswerBytesPerSlice = 4 << 20;
     private const int MaxPauseMilliseconds = 250;
     private static readonly TimeSpan s_sliceTime = TimeSpan.FromMilliseconds(2);
 
-    /// <summary>After each slice, the next changes copy the index nodes again. So a node replays its log in longer slices.</summary>
+    /// <summary>
+    /// Slices are longer during the replay at startup, because after each publication the copy-on-write index must copy its nodes again.
+    /// </summary>
     private static readonly TimeSpan s_replaySliceTime = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Long reads pause while a committed entry has waited for more than this time.</summary>
@@ -56,17 +63,23 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private long _untoldBytes;
     private long _reportedPurge;
 
-    /// <summary>Ends when the value that blocks the current command is healed, or with false if no member has it.</summary>
+    /// <summary>
+    /// Completes with true when the value that blocks the current command is repaired, or with false if no member has it.
+    /// </summary>
     private Task<bool>? _healing;
 
     /// <summary>
-    /// A refused command that no snapshot includes yet, or zero. A restart could still apply it, so its answer and all later entries wait.
+    /// The index of a command that this node rejected on its own and that no snapshot covers yet, or zero. A restart could still apply the
+    /// command, so its response and all later entries wait for the snapshot.
     /// </summary>
     private long _refusedIndex;
 
     public bool IsBlocked => _healing is not null || _refusedIndex > 0 || _isPaced || IsHeld;
 
-    /// <summary>Only a sole member refuses a command by itself, and no other member can disagree with its snapshot.</summary>
+    /// <summary>
+    /// Whether a snapshot may be taken. It may after a local rejection, which happens only in a single-member cluster where no other member
+    /// can disagree.
+    /// </summary>
     public bool AllowsSnapshot => _giveUps.AllowsSnapshot || _refusedIndex > 0;
 
     private IEnumerable<Entry> Waiting => _toApply.SelectMany(added => added.Entries);
@@ -103,7 +116,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         ShowLag();
     }
 
-    /// <summary>Pauses long reads in proportion to the lag, unless a damaged value causes it.</summary>
+    /// <summary>Throttles long reads in proportion to the apply lag, unless a corrupt value causes the lag.</summary>
     public void ShowLag()
     {
         var lag = _healing is null && _toApply.TryPeek(out var oldest) ? context.Now - oldest.AddedAt : TimeSpan.Zero;
@@ -119,8 +132,8 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         if (_store.Current.BlockingValue is { } damaged) SetBlocking(damaged);
         Publish();
 
-        // The ElectionActor reads the published index in its next turn. Wake it only if it may be waiting for room in the apply window.
-        // A leader's handlers wait for the index too.
+        // The ElectionActor reads the published index with its next message anyway. Wake it only if it may be waiting for capacity in the
+        // apply window, or if it is a leader whose processors wait for the log to be applied.
         if (2 * (_appliedIndex - _toldIndex) >= node.Options.Limits.ApplyWindow || _untoldBytes >= node.LogMemoryBytes / 2
             || (handlers is not null && node.View.Core.Leader == node.Self))
         {
@@ -142,7 +155,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         _worker.Run(background, static () => { }, () => context.Storage.Tell(done));
     }
 
-    /// <summary>Continues if applying has waited for the index files.</summary>
+    /// <summary>Resumes applying if a write stall has paused it.</summary>
     public void EndPause()
     {
         if (_isPaced) Continue();
@@ -160,7 +173,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// <summary>Replaces the state with a leader's snapshot. The waiting entries that it includes are dropped.</summary>
     public void Install(InstallState install)
     {
-        // A blocked node asks for a snapshot, and can get past it in the meantime if the value is healed after all.
+        // Skip an outdated snapshot. A blocked node that requested one may have moved past it, if the value was repaired in the meantime.
         var metadata = install.Metadata;
         if (metadata.Index > _appliedIndex || (metadata.Index == _appliedIndex && node.IsStateUnusable))
         {
@@ -168,7 +181,10 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             ImmutableArray<Entry> later = [.. Waiting.Where(entry => entry.Index > metadata.Index)];
             _toApply.Clear();
             if (!later.IsEmpty) _toApply.Enqueue((later, context.Now));
-            (_nextEntryOffset, _isCommandUnfinished, _isRefusingAlone, _hasSkippedEntries) = (0, false, false, true);
+            _nextEntryOffset = 0;
+            _isCommandUnfinished = false;
+            _isRefusingAlone = false;
+            _hasSkippedEntries = true;
             (_appliedIndex, _appliedTerm, _toldIndex) = (metadata.Index, metadata.Term, metadata.Index);
             _giveUps.OnInstalled();
             SetBlocking(null);
@@ -192,7 +208,9 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         Publish();
     }
 
-    /// <summary>Tells the NodeActor of the waits that have ended, and of anything that its duties must act on.</summary>
+    /// <summary>
+    /// Notifies the <see cref="NodeActor"/> of completed waits, lease changes and other events that its background tasks must act on.
+    /// </summary>
     public void Report(bool isPaused = false)
     {
         if (_refusedIndex > 0) return;
@@ -214,7 +232,10 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         context.Upkeep.Tell(NodeTick.Instance);
     }
 
-    /// <summary>A replay begins no purge. It may have ended before the restart, and a client that still waits asks again.</summary>
+    /// <summary>
+    /// Requests a purge of deleted journal events from the files. Replayed entries start no purge, because it may have completed before the
+    /// restart, and a client that is still waiting repeats its request.
+    /// </summary>
     private void ReportPurge()
     {
         var (revision, index) = _store.Compactions.LastPurge;
@@ -223,7 +244,9 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         context.Upkeep.Tell(new PurgeWanted(revision));
     }
 
-    /// <summary>While lost values are being given up, the members' revisions can differ, so none is recorded.</summary>
+    /// <summary>
+    /// Records the revision for comparison with other members, except while lost values are being discarded, when revisions can differ.
+    /// </summary>
     private void RecordRevision()
     {
         if (_giveUps.Logged.IsEmpty && _refusedIndex == 0) node.Revisions.Record(_appliedIndex, _store.Revision);
@@ -238,12 +261,16 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     }
 
     /// <summary>
-    /// Tries a command whose value is lost without its answer. If its effect needs the value, the only member refuses it, unless it may
-    /// have answered it before a restart. Otherwise the node keeps asking for the value, until an operator gives it up.
+    /// Resumes an unfinished command. If it is blocked by a value that no member has, it is retried without computing its response. If its
+    /// writes need the value too, a single-member cluster rejects the command, unless it may have been acknowledged before a restart.
+    /// Otherwise the node keeps requesting the value until an operator discards it.
     /// </summary>
     private CommandResult? ContinueCommand(Entry entry)
     {
-        var (isLost, isNeeded) = (_healing is { Result: false }, _store.Current.IsAnswerOmitted);
+        var isLost = _healing is { Result: false };
+
+        // A command that blocks although its response is already omitted needs the value for its writes.
+        var isNeeded = _store.Current.IsAnswerOmitted;
         if (_healing is not null) _store.Current.IsAnswerOmitted = isLost;
         _healing = null;
         if (!isLost || !isNeeded) return _store.Continue();
@@ -270,7 +297,8 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     {
         _isRefusingAlone = false;
         context.Election.Tell(new EntryUnusable(index));
-        snapshots.Need(_refusedIndex = index);
+        _refusedIndex = index;
+        snapshots.Need(index);
     }
 
     private void ApplySlice()

@@ -11,19 +11,34 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Storage;
 
 /// <summary>
-/// Carries out the commands that refuse an earlier entry (docs/internals/storage.md, "How members agree"). A node takes no snapshot between
-/// the two entries. So a state from between them that this process has not made itself comes from a member that applied the refused entry.
+/// Executes discard commands for <see cref="EntryApplier"/>. When every member has lost a value, the entry that needs it blocks the state
+/// machine. An operator's <c>aq give-up</c> then appends a <see cref="GiveUpCommand"/>, which discards the value and rejects that earlier
+/// entry.
 /// </summary>
+/// <remarks>
+/// All members must reach the same state:
+/// <list type="number">
+/// <item>A member does not apply the blocked entry while an uncommitted command rejects it.</item>
+/// <item>Once the command is committed, the member rejects the entry, and takes no snapshot until it has applied the command too.</item>
+/// <item>So if a member's state lies between the two entries and this process did not reject the first, the entry was applied. That member
+/// replaces its state with the leader's snapshot (docs/internals/storage.md, "Discarding lost values").</item>
+/// </list>
+/// </remarks>
 internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotTrigger snapshots)
 {
-    /// <summary>The commands that this process has carried out, and has not reached yet.</summary>
+    /// <summary>
+    /// The log indexes of the commands whose rejection this process has executed, but whose own entry it has not applied yet.
+    /// </summary>
     private readonly HashSet<long> _carriedOut = [];
 
     public ImmutableArray<LoggedGiveUp> Logged { get; set; } = [];
 
     public bool AllowsSnapshot => _carriedOut.Count == 0;
 
-    /// <summary>Whether the next entry must wait: for the fate of a command that refuses it, or for a snapshot.</summary>
+    /// <summary>
+    /// Returns whether the next entry must wait, either for a command that rejects it to be committed or overwritten, or for the leader's
+    /// snapshot.
+    /// </summary>
     public bool Holds(long appliedIndex)
     {
         if (Logged.IsEmpty) return false;
@@ -38,7 +53,9 @@ internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotT
         return true;
     }
 
-    /// <summary>Runs for each command, so it allocates nothing.</summary>
+    /// <summary>
+    /// Returns the command that rejects the given entry, or null. It avoids allocations, because it runs for every command.
+    /// </summary>
     public LoggedGiveUp? Find(long blockedIndex)
     {
         foreach (var logged in Logged)
@@ -47,7 +64,9 @@ internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotT
         return null;
     }
 
-    /// <summary>Returns the command that refuses an entry, once. Returns null if there is none, or if it is too late.</summary>
+    /// <summary>
+    /// Returns the command that rejects an entry, only once. Returns null if there is none, or if the entry has already changed keys.
+    /// </summary>
     public GiveUpCommand? Take(long index)
     {
         if (Find(index) is not { } logged || node.Store.Current.HasChangedKeys || !_carriedOut.Add(logged.Index)) return null;
@@ -55,7 +74,7 @@ internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotT
         return logged.Command;
     }
 
-    /// <summary>Returns the lost value of a blocked command if <c>aq recover</c> has given up its key.</summary>
+    /// <summary>Returns the lost value of a blocked command if <c>aq recover</c> has discarded its key, and otherwise null.</summary>
     public (byte[] Key, long Revision)? FindConsent(KeyVersion blocking) =>
         Logged.Any(logged => logged is { IsCommitted: true, Command.BlockedIndex: GiveUpCommand.WhenNeeded }
             && logged.Command.Values.Any(value => value.Key.AsSpan().SequenceEqual(blocking.Key)))
@@ -76,7 +95,8 @@ internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotT
             + "Its history now begins at revision {Revision}.",
             node.Name, LostKey.List([.. command.Values.Select(value => value.Key)]), Math.Max(1, node.Store.Compacted));
 
-        // The old snapshot refers to the lost values. A member that is behind gets the new one, and not the refused entry.
+        // Take a snapshot, because the old one refers to the lost values, and a lagging member must get the new one instead of the rejected
+        // entry.
         snapshots.Need(entry.Index);
         if (command.BlockedIndex != 0) context.Election.Tell(new EntryUnusable(entry.Index));
     }
@@ -87,7 +107,10 @@ internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotT
         node.Store.Values?.Damaged.Lost.WantedSnapshotIndex = 0;
     }
 
-    /// <summary>After <c>aq recover</c>, there is no other member to agree with.</summary>
+    /// <summary>
+    /// Finds a command that rejects an entry which this member has applied. A single member, as after <c>aq recover</c>, has no one to
+    /// agree with.
+    /// </summary>
     private LoggedGiveUp? FindMissed(long appliedIndex) => node.View.Members.Count == 1 ? null : Logged.FirstOrDefault(logged =>
         logged.Command.BlockedIndex > 0 && logged.Command.BlockedIndex <= appliedIndex && appliedIndex < logged.Index
         && !_carriedOut.Contains(logged.Index));

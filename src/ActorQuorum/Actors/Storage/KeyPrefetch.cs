@@ -7,21 +7,26 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Actors.Storage;
 
-/// <summary>Reads ahead for the puts that wait behind one that has missed the cache.</summary>
+/// <summary>
+/// Warms the key index's cache for <see cref="EntryApplier"/>. When one put has missed the cache and must read the disk on the worker
+/// thread, the same job also looks up the keys of the puts queued behind it, so that those can be applied without a job each.
+/// </summary>
 internal sealed class KeyPrefetch(Replica node)
 {
     private const int MaxFetchedEntries = 256;
     private const int MaxFetchedKeys = 1024;
 
     /// <summary>
-    /// Reading ahead saves one worker job, but searches each key twice. For a larger transaction, that costs more than it saves. A member
-    /// that is behind would then fall further behind.
+    /// Larger transactions are not prefetched. Prefetching saves one worker job but looks up each key twice, so it would slow down a member
+    /// that is already behind.
     /// </summary>
     private const int MaxTxnPuts = 8;
 
     private long _fetchedIndex;
 
-    /// <summary>Extends the worker's job: it also caches the predecessors of the next puts, which then need no job.</summary>
+    /// <summary>
+    /// Returns the worker's job, extended so that it also caches the current versions of the keys that the next puts write.
+    /// </summary>
     public Action AddFetching(Action work, IEnumerable<Entry> waiting)
     {
         var index = node.View.State.View.Index;
@@ -67,7 +72,7 @@ internal sealed class KeyPrefetch(Replica node)
         }
         catch (ValueUnavailableException)
         {
-            // The command itself will find the damage.
+            // Ignore the corruption here, because the command will encounter it when it is applied.
         }
     }
 }

@@ -6,9 +6,13 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Storage;
 
 /// <summary>
-/// Writes the log on the disk thread. One batch is written while the next is collected, so a slow disk leads to larger batches. The disk
-/// thread itself reports a durable batch to the core, sends the messages that had to wait for it, and starts the next batch.
+/// Writes the Raft log for the <see cref="StorageActor"/> with group commit: one batch is written and flushed on the disk thread while the
+/// next is collected, so a slow disk leads to larger batches.
 /// </summary>
+/// <remarks>
+/// Without going through the actor, the disk thread reports a durable batch to the Raft core, sends the messages that had to wait for the
+/// flush, and starts the next batch.
+/// </remarks>
 internal sealed class LogWriter(ActorHost context, Replica node)
 {
     private readonly IDiskThread _disk = context.StartDisk("disk");
@@ -41,7 +45,9 @@ internal sealed class LogWriter(ActorHost context, Replica node)
         if (TryEnter()) WriteNext();
     }
 
-    /// <summary>Writes a flush mark after the last batch. Returns false if the disk has other work.</summary>
+    /// <summary>
+    /// Writes a sync marker, which records in the log that the last batch was flushed. Returns false if the disk has other work.
+    /// </summary>
     public bool TryMark()
     {
         if (_next.Count > 0 || !TryEnter()) return false;
@@ -67,7 +73,12 @@ internal sealed class LogWriter(ActorHost context, Replica node)
 
     private bool TryEnter()
     {
-        lock (_gate) return !_isBusy && (_isBusy = true);
+        lock (_gate)
+        {
+            if (_isBusy) return false;
+            _isBusy = true;
+            return true;
+        }
     }
 
     private void WriteNext()
@@ -127,7 +138,7 @@ internal sealed class LogWriter(ActorHost context, Replica node)
 
         if (context.LogWrite.End(context.Now)) context.Node.Tell(RoundEnded.Instance);
 
-        // Segments that a snapshot covers are deleted on the snapshots' thread, so as not to delay the next flush.
+        // Delete the segments that a snapshot covers on the maintenance disk thread, so that the next flush is not delayed.
         if (trim is not null) context.Upkeep.Tell(new TrimLog(trim));
         _writing.Clear();
         WriteNext();

@@ -11,13 +11,23 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Storage;
 
-/// <summary>Decides when the node takes a snapshot, and captures the state for it.</summary>
+/// <summary>
+/// Decides for the <see cref="StorageActor"/> when to take a snapshot, captures the state, and sends it to the <see cref="UpkeepActor"/> to
+/// be written.
+/// </summary>
+/// <remarks>
+/// As in any Raft system, a snapshot is due when the log has grown by enough entries or bytes. In this store a snapshot also flushes the
+/// LSM tree's memtables and lists the live files, so one is also taken when the memtables are full, when it would let files be deleted,
+/// when users or roles have changed, and on request.
+/// </remarks>
 internal sealed class SnapshotTrigger(ActorHost context, Replica node)
 {
     /// <summary>The pause after a snapshot, as a multiple of the time that it took. This limits snapshots to 10% of the time.</summary>
     private const int PauseFactor = 9;
 
-    /// <summary>A restart repeats each change, and one entry can change many keys.</summary>
+    /// <summary>
+    /// A snapshot is due after this many key changes, because a restart replays each change, and one entry can change many keys.
+    /// </summary>
     private const long MaxChanges = 200_000;
 
     private const long MinGainBytes = 1 << 20;
@@ -53,20 +63,24 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
         && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
             || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedForRoom)));
 
-    /// <summary>A node that restarts without a leader honours a new password or role only if its snapshot has it.</summary>
+    /// <summary>
+    /// Whether users or roles have changed since the last snapshot. A node that restarts without a leader knows only those in its snapshot.
+    /// </summary>
     public bool HasUnsavedUsers =>
         node.Snapshots is not null && !node.SnapshotOptions.IgnoresUsers && node.View.State.View.Auth is var users
         && users.Version != _savedUsers.Version && (users.IsEnabled || _savedUsers.IsEnabled);
 
     public bool IsCapturing => _isCapturing;
 
-    /// <summary>Whether a snapshot is due, and can begin only between two commands.</summary>
+    /// <summary>Whether a snapshot is due, but must wait because a command is only partly applied.</summary>
     public bool WaitsForRest { get; private set; }
 
     /// <summary>Whether the cluster had a single member at the last applied entry.</summary>
     public bool IsAlone => _metadata.Membership.Members.Length == 1;
 
-    /// <summary>Only a later snapshot ends that problem, so an idle node must try again too.</summary>
+    /// <summary>
+    /// Whether the last snapshot failed on a full disk. Only a later snapshot clears that problem, so even an idle node must retry.
+    /// </summary>
     private bool HasFailedForRoom => !Covers(_metadata.Index) && node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
 
     private SnapshotMetadata Metadata => _metadata with { Index = _applied.Index, Term = _applied.Term };
@@ -74,19 +88,24 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     /// <summary>Whether the disk is nearly full, and a snapshot would be smaller than the log that it replaces.</summary>
     private bool WouldFreeDisk => node.View.DiskSpace != DiskSpace.Enough && _bytesSince > node.View.State.MemoryBytes;
 
-    /// <summary>Whether the log takes space that the store needs. A snapshot that is smaller than that log then has no pause.</summary>
+    /// <summary>
+    /// Whether the log uses disk space that the store needs, and a snapshot would be smaller. The usual pause is then skipped.
+    /// </summary>
     private bool IsLogTooLong => node.Disk?.IsLogTooLong(_bytesSince) == true && _bytesSince > node.View.State.MemoryBytes;
 
-    /// <summary>Whether writing the recent changes would take much of a small disk.</summary>
+    /// <summary>Whether flushing the memtable would use a large part of a small disk.</summary>
     private bool IsTreeTooLarge =>
         node.Store.Files.WantsIndexFiles && node.Disk?.IsTreeTooLarge(node.View.State.View.Index.History.WrittenBytes) == true;
 
-    /// <summary>Whether large deletes have sealed trees that take much memory, or that keep many layers from being merged.</summary>
+    /// <summary>
+    /// Whether large deletes have left sealed memtables that use much memory, or that keep many layers from being merged.
+    /// </summary>
     private bool HasManyTrees => node.View.State.View.Index.Older is { HasTrees: true } layers
         && (layers.All.Length >= MergePlanner.MaxLayers || layers.MemoryBytes >= node.Store.Values!.Options.IndexMemoryBytes);
 
     /// <summary>
-    /// Whether the node replays its log, and has room to finish that first. A snapshot would slow the replay down, and be outdated at once.
+    /// Whether the node is replaying its log and has the disk space to finish first. A snapshot would slow the replay, and be outdated at
+    /// once.
     /// </summary>
     private bool WaitsForReplay => _applied.Index < node.ReplayEnd && node.View.DiskSpace == DiskSpace.Enough
         && node.Disk is not { IsNearReserve: true } && Covers(_neededIndex);
@@ -103,20 +122,22 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
 
     public void Request() => _isRequested = true;
 
-    /// <summary>Asks for snapshots until one includes an applied entry.</summary>
+    /// <summary>Keeps taking snapshots until one covers the applied entry at this index.</summary>
     public void Need(long index) => _neededIndex = Math.Max(_neededIndex, index);
 
     public bool Covers(long index) => index <= (node.Snapshots?.Newest?.Header.Index ?? 0);
 
     public void OnValuesMoved() => _haveValuesMoved = true;
 
-    /// <summary>A received snapshot is replaced by one that refers to this node's own files.</summary>
+    /// <summary>
+    /// Schedules a snapshot after a received one was installed, so that the newest snapshot refers to this node's own files.
+    /// </summary>
     public void OnInstalled()
     {
         if (node.View.State.View.Index is { Sizes.DiskBytes: > 0 } or { HasFiles: true }) OnValuesMoved();
     }
 
-    /// <summary>Asks for a snapshot without the usual pause, because upkeep needs the room of the old files.</summary>
+    /// <summary>Requests a snapshot without the usual pause, because maintenance needs the space of the replaced files.</summary>
     public void OnFilesReplaced()
     {
         _haveValuesMoved = true;
@@ -176,7 +197,9 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
         return true;
     }
 
-    /// <summary>Without a disk, there is no pause once the log has grown by half the quota, because the log then takes memory.</summary>
+    /// <summary>
+    /// Returns whether a regular snapshot is due. A node without a disk skips the pause once its in-memory log has grown by half the quota.
+    /// </summary>
     private bool IsDue() =>
         (_entriesSince >= node.SnapshotOptions.Entries || _bytesSince >= node.SnapshotOptions.SizeBytes || WouldFreeDisk
             || node.Store.Index.VersionsWritten - _versionsBefore >= Math.Max(MaxChanges, 2L * node.SnapshotOptions.Entries)

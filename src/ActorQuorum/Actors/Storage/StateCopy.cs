@@ -12,12 +12,16 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Storage;
 
 /// <summary>
-/// Asks for the leader's snapshot when this member must not apply entries itself. That happens if its state is wrong, and for
-/// <i>bare</i> commands: those of processors from before feature level 11, whose outcome is not in the log.
+/// Makes <see cref="EntryApplier"/> wait for the leader's snapshot when this member must not compute its state from the log.
 /// </summary>
+/// <remarks>
+/// That happens in two cases: the member's state has diverged, or a replay reaches a <i>legacy command</i>. A legacy command is a call of a
+/// processor (a user's command handler) from before feature level 11. Its result is not in the log, and running a handler that has changed
+/// since then could give a different result.
+/// </remarks>
 internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger snapshots)
 {
-    /// <summary>The last bare command that no snapshot has replaced yet, or zero.</summary>
+    /// <summary>The index of the last legacy command that no snapshot has replaced yet, or zero.</summary>
     private long _bareIndex = node.Storage.LastProcessIndex;
 
     private bool _isWaiting;
@@ -26,10 +30,12 @@ internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger
     private bool CanCopy => node.View.Core.Leader is var leader && leader != node.Self
         && !(node.GetSupportedLevel(leader) < FeatureLevel.ValueFiles) && node.View.Problems.Find(ProblemKind.CannotCatchUp) is null;
 
-    /// <summary>Whether applying must wait for the leader's snapshot. It would otherwise get past that snapshot.</summary>
+    /// <summary>Whether applying must pause, so that the member does not advance beyond the snapshot that it has requested.</summary>
     public bool IsWaiting => _isWaiting;
 
-    /// <summary>Lets the node execute its bare commands after all, for example because it has become the leader.</summary>
+    /// <summary>
+    /// Stops waiting if no snapshot can come, for example because this node has become the leader. It then runs its legacy commands itself.
+    /// </summary>
     public void EndUselessWait()
     {
         if (_isWaiting && !node.View.NeedsOtherState && !CanCopy) Want(0);
@@ -41,7 +47,7 @@ internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger
         Want(appliedIndex);
     }
 
-    /// <summary>A follower does not replay a bare command, because its handler may have changed with the restart.</summary>
+    /// <summary>Returns true, and requests a snapshot, if the entry is a legacy command that this follower is about to replay.</summary>
     public bool IsWantedInsteadOf(Entry command)
     {
         if (command.Index > node.Storage.RecoveredIndex || !ProcessFields.Is(command.Payload.Span) || !CanCopy) return false;
@@ -60,7 +66,7 @@ internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger
         if (isBare || (_bareIndex > 0 && IsConditionalWrite(command))) node.View.LastConditionIndex = command.Index;
     }
 
-    /// <summary>Once no more bare commands can follow, they leave the log. Members that lack them then get a snapshot.</summary>
+    /// <summary>Removes the legacy commands from the log once no more can follow. Members that lack them then get a snapshot.</summary>
     public void DropBareCommands(long index)
     {
         if (_bareIndex == 0 || node.Store.Level < FeatureLevel.Outcomes || index < node.ReplayEnd) return;

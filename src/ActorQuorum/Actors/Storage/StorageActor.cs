@@ -8,7 +8,11 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Storage;
 
-/// <summary>Owns the log on disk and the state machine. It never blocks.</summary>
+/// <summary>
+/// The actor that owns a node's write-ahead log and state machine. It receives the Raft core's output from the <see cref="ElectionActor"/>,
+/// and delegates to <see cref="LogWriter"/> to persist entries, <see cref="EntryApplier"/> to apply committed entries, and
+/// <see cref="SnapshotTrigger"/> to start snapshots. It never blocks, because the log is written on a separate thread.
+/// </summary>
 internal sealed class StorageActor : TurnActor
 {
     private static readonly TimeSpan s_idleBeforeMark = TimeSpan.FromSeconds(1);
@@ -20,7 +24,9 @@ internal sealed class StorageActor : TurnActor
     private readonly SnapshotTrigger _snapshots;
     private readonly EntryApplier _applier;
 
-    /// <summary>When the last batch was passed to the log. Null if a flush mark was written after it.</summary>
+    /// <summary>
+    /// When the last batch was passed to the log. Null if a sync marker (a record that the batch was flushed) has been written since.
+    /// </summary>
     private TimeSpan? _unmarkedSince = TimeSpan.Zero;
     private bool _isStopping;
 
@@ -51,7 +57,7 @@ internal sealed class StorageActor : TurnActor
                 break;
             case NodeTick: OnTick(); break;
 
-            // Every turn measures the disk.
+            // This message only wakes the actor: EndTurn measures the free disk space after every batch of messages.
             case MeasureSpace: break;
             case Inspection inspection: inspection.AddStorage(_writer.GatheringCount, _writer.WritingCount, _waiters.ReadCount); break;
             case SnapshotEnded(var duration):
@@ -98,7 +104,9 @@ internal sealed class StorageActor : TurnActor
         _unmarkedSince = _context.Now;
     }
 
-    /// <summary>Frees compacted versions although nothing is written, and records in an idle log that the last batch was flushed.</summary>
+    /// <summary>
+    /// Does the work of an idle node: frees compacted versions, retries a blocked apply loop, and writes the log's sync marker.
+    /// </summary>
     private void OnTick()
     {
         if (_node.View.State.IsFreeing) _applier.FreeMemory();

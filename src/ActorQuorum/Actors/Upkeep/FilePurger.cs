@@ -10,10 +10,17 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Upkeep;
 
 /// <summary>
-/// Removes what the journals have deleted from all files of this member (docs/internals/storage.md, "Purging"). First the index drops the
-/// deleted versions, so that nothing copies them any more. Then the ordinary upkeep replaces every file that exists at that moment. The
-/// purge ends when the directories have none of them.
+/// Physically erases deleted Akka.Persistence events from all files of this member, when a client requests a purge. It runs in the
+/// <see cref="UpkeepActor"/>.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>It waits until the key index has dropped the deleted versions, so that nothing copies them any more.</item>
+/// <item>It records the newest value file, SSTable, log segment and snapshot that may contain them (<see cref="OldFiles"/>).</item>
+/// <item>It makes the regular maintenance replace all those files.</item>
+/// <item>When none of them is left on disk, it publishes the purged revision (docs/internals/storage.md, "Purging").</item>
+/// </list>
+/// </remarks>
 internal sealed class FilePurger
 {
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
@@ -47,7 +54,7 @@ internal sealed class FilePurger
     private bool HasDroppedVersions =>
         _node.View.State.View.Index.HasFiles ? _index!.SweptJournals >= _revision : !_node.View.State.IsFreeing;
 
-    /// <summary>A purge that has begun ends first, so that frequent requests cannot keep it from ending.</summary>
+    /// <summary>Requests a purge up to a revision. A running purge completes first, so that frequent requests cannot starve it.</summary>
     public void Request(long revision) => _wantedRevision = revision;
 
     public void Continue()
@@ -67,7 +74,9 @@ internal sealed class FilePurger
         return _node.View.State.View.Index.Older.Files.Any(file => file.File.Number <= old.LastNumber);
     }
 
-    /// <summary>Deleted values can still wait in memory to be written.</summary>
+    /// <summary>
+    /// Records which files must be replaced. It first writes the values that are buffered in memory, because they can include deleted ones.
+    /// </summary>
     private void MarkOldFiles(WriteAheadLog log)
     {
         var values = _node.Store.Values;
@@ -110,7 +119,9 @@ internal sealed class FilePurger
             });
     }
 
-    /// <summary>The state that a repair has set aside can have the deleted events too.</summary>
+    /// <summary>
+    /// Deletes the backup that <see cref="ReplacedState"/> saved before a repair, because it can contain the deleted events too.
+    /// </summary>
     private bool TryDeleteReplacedState()
     {
         var files = _disk.Snapshots.Files;
@@ -121,13 +132,19 @@ internal sealed class FilePurger
         return true;
     }
 
-    /// <summary>An unfinished snapshot or transfer counts too, because its name does not tell its content.</summary>
+    /// <summary>
+    /// Returns whether an old snapshot remains. Unfinished snapshots and transfers count too, because their names do not reveal their
+    /// content.
+    /// </summary>
     private bool HasSnapshotUpTo(long index) => _disk.Snapshots.Files.List(_disk.Snapshots.Directory).Any(name =>
         SnapshotFiles.ParseIndex(name) <= index
         || name.EndsWith(SnapshotFiles.PartSuffix, StringComparison.Ordinal)
         || name.EndsWith(SegmentFile.TempSuffix, StringComparison.Ordinal));
 
-    /// <summary>The repeated command brings new entries. If one snapshot does not cover the whole old segment, the next one does.</summary>
+    /// <summary>
+    /// Requests a snapshot and log truncation. The new entries that this needs come from the client, which repeats its purge command. If
+    /// one snapshot does not cover the whole old segment, the next one does.
+    /// </summary>
     private void TrimLog(OldFiles old)
     {
         var appliedIndex = _node.View.State.AppliedIndex;
@@ -157,8 +174,9 @@ internal sealed class FilePurger
         });
     }
 
-    /// <param name="LastNumber">The last value or index file that can have deleted data.</param>
-    /// <param name="LastSegment">The last such segment of the log.</param>
-    /// <param name="LastIndex">The last entry of such a snapshot.</param>
+    /// <summary>The files that may contain deleted events.</summary>
+    /// <param name="LastNumber">The highest number of such a value file or SSTable.</param>
+    /// <param name="LastSegment">The highest number of such a log segment.</param>
+    /// <param name="LastIndex">The highest log index of such a snapshot.</param>
     private sealed record OldFiles(int LastNumber, long LastSegment, long LastIndex);
 }

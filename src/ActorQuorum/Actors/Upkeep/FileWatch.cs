@@ -10,9 +10,14 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Upkeep;
 
 /// <summary>
-/// Checks once a second that the node's files are still there (docs/internals/storage.md, "Files that go away"). It runs on the thread that
-/// deletes files, so it never mistakes the node's own work for a loss.
+/// Checks once a second whether something else has deleted, truncated or replaced the files of a running node, which open handles would
+/// otherwise hide. It runs in the <see cref="UpkeepActor"/>.
 /// </summary>
+/// <remarks>
+/// A lost snapshot is taken again, lost values and SSTables are marked for repair from other members, and <see cref="DirectoryGuard"/>
+/// checks the remaining files. The check runs on the same thread that deletes files, so it never mistakes the node's own deletions for a
+/// loss (docs/internals/storage.md, "Files that disappear").
+/// </remarks>
 internal sealed class FileWatch
 {
     /// <summary>One check opens at most this many value files. The next one continues with the others.</summary>
@@ -96,7 +101,9 @@ internal sealed class FileWatch
         _context.Storage.Tell(SnapshotRequested.Instance);
     }
 
-    /// <summary>An open handle would hide the loss. Without it, the values count as damaged, and are healed like others.</summary>
+    /// <summary>
+    /// Checks the value files and SSTables. A changed file is reopened, so that reads notice the loss and trigger the normal repair.
+    /// </summary>
     private void CheckValueFiles(ValueStore values)
     {
         var files = values.Files.All.Where(file => !file.IsMissing && file.State != ValueFileState.Retired)
@@ -106,7 +113,8 @@ internal sealed class FileWatch
         foreach (var path in _reported.Keys.Except(files.Select(file => file.Path)).ToList()) _reported.Remove(path);
         for (var i = 0; i < Math.Min(files.Count, ValueFilesPerCheck); i++)
         {
-            var (file, path) = files[_nextValueFile = (_nextValueFile + 1) % files.Count];
+            _nextValueFile = (_nextValueFile + 1) % files.Count;
+            var (file, path) = files[_nextValueFile];
             var change = file.Writing?.FindChange() ?? _valueFiles.FindChange(path, file.SizeBytes);
             if (change is FileChange.Missing or FileChange.Truncated && TryReplay(file, change)) return;
             if (change is not null && file.Writing is not null) values.Writer.Seal();
@@ -123,7 +131,9 @@ internal sealed class FileWatch
         }
     }
 
-    /// <summary>A sole member has nobody to ask. Its log still has the newest values, but only until the next snapshot.</summary>
+    /// <summary>
+    /// Restarts a single-member cluster to rebuild lost values from its log, which has the newest values only until the next snapshot.
+    /// </summary>
     private bool TryReplay(ValueFile file, string change)
     {
         var hasNewValues = file.Writing is not null || !_disk.Snapshots.RefersTo(file.Number);

@@ -7,14 +7,17 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Upkeep;
 
 /// <summary>
-/// Saves a backup of the state that a repair is about to replace, because the majority can be the side that is wrong. The repair goes on
-/// if that fails. Only the last such backup is kept.
+/// Saves a backup of this member's state to <c>replaced.snap</c> before the state is replaced with the leader's, which happens when its
+/// hash differs from the majority's. The backup exists because the majority can be wrong. The replacement proceeds even if saving fails,
+/// and only the latest backup is kept. The <see cref="UpkeepActor"/> creates one instance per backup.
 /// </summary>
 internal sealed class ReplacedState(ActorHost context, Replica node, UpkeepDisk disk)
 {
     public const string FileName = "replaced.snap";
 
-    /// <summary>The disk must also have room to receive the leader's state, and to install it.</summary>
+    /// <summary>
+    /// The free space needed, as a multiple of the backup's size: for the backup, for receiving the leader's state, and for installing it.
+    /// </summary>
     private const int Copies = 3;
 
     private readonly string _path = Path.Combine(node.Options.DataDirectory, FileName);

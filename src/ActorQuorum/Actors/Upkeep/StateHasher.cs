@@ -6,7 +6,11 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Upkeep;
 
-/// <summary>Hashes the state incrementally and at a limited rate, so that members can compare their states.</summary>
+/// <summary>
+/// Hashes the store at a given revision, like etcd's <c>HashKV</c>, so that members can detect diverged state. It runs in the
+/// <see cref="UpkeepActor"/> in rate-limited steps, and sends the result to the <see cref="NodeActor"/>. A new request replaces the one in
+/// progress.
+/// </summary>
 internal sealed class StateHasher(ActorHost context, Replica node, UpkeepDisk disk)
 {
     private readonly ByteRateLimiter _hashRate = new(node.SnapshotOptions.RateBytes);

@@ -9,10 +9,14 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Actors.Upkeep;
 
 /// <summary>
-/// Connects the classes that take, send, receive and export snapshots, hash the state, and keep the value and index files. They work on
-/// one disk thread. The core decides who needs a snapshot and whether a received one is installed. Its path and its
-/// dispatcher are called <c>snapshots</c>, because peers, metrics and settings use that name.
+/// The actor for a node's background maintenance. It takes, sends, receives and exports snapshots, hashes the state, and maintains the
+/// value files and SSTables.
 /// </summary>
+/// <remarks>
+/// Each job belongs to a component that never blocks: after each batch of messages, <see cref="EndTurn"/> lets every component queue its
+/// next step on one shared disk thread. The Raft core decides who needs a snapshot and whether a received one is installed. The actor's
+/// path and dispatcher are named <c>snapshots</c>, because peers, metrics and settings use that name.
+/// </remarks>
 internal sealed class UpkeepActor : TurnActor
 {
     private readonly ActorHost _context;

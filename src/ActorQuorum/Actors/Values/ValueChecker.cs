@@ -10,10 +10,13 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Values;
 
 /// <summary>
-/// Reads the values from the disk at a limited rate, to find damage while other members still have intact copies. It reads all of them
-/// once per <c>storage.check-interval</c>, and the values of a single file as soon as damage was found there.
-/// After a restart, it continues where it was.
+/// Scrubs the value files (which hold values too large for the key index): verifies checksums at a limited rate, to find corruption while
+/// other members still have intact copies. It is part of <see cref="ValueKeeper"/>.
 /// </summary>
+/// <remarks>
+/// A full scan runs once per <c>storage.check-interval</c>, and resumes at the same key after a restart. A file in which corruption was
+/// found is scanned right away.
+/// </remarks>
 internal sealed class ValueChecker(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values)
 {
     /// <summary>A read counts as at least one page, because that is what it costs the disk.</summary>
@@ -33,10 +36,13 @@ internal sealed class ValueChecker(ActorHost context, Replica node, UpkeepDisk d
     {
         var now = context.Now;
         if (_suspects is null && now >= _nextSuspects && values.Damaged.TakeSuspects() is { } files)
-            (_suspects, _hasFoundDamage) = ((new(), files), false);
+        {
+            _suspects = (new(), files);
+            _hasFoundDamage = false;
+        }
         if (now - _lastCheck >= node.Options.Log.CheckInterval) _all ??= new() { NextKey = node.Storage.Checks.NextKey };
 
-        // Leave room for the reports of reads, which someone is waiting for.
+        // Pause while many values await repair, to leave capacity for corruption found by reads, for which clients are waiting.
         if (_isBusy || (_suspects?.Scan ?? _all) is not { } scan || values.Damaged.Count > DamagedValues.MaxCount / 4) return;
         if (node.IsIndexDamaged || !_rate.HasCapacity(now)) return;
         _isBusy = true;
@@ -52,7 +58,7 @@ internal sealed class ValueChecker(ActorHost context, Replica node, UpkeepDisk d
         }
         catch (ValueUnavailableException)
         {
-            // An index file is damaged. The scan continues after the repair.
+            // An SSTable is corrupt. The scan continues after the repair.
             return 0;
         }
     }
@@ -64,7 +70,7 @@ internal sealed class ValueChecker(ActorHost context, Replica node, UpkeepDisk d
         var problem = values.Files.Read(value.Location, value.Crc, buffer.AsSpan(0, value.Length));
         if (problem is null) values.Damaged.Lost.Remove(version);
 
-        // Index files keep compacted versions until they are merged.
+        // Ignore a corrupt value that is no longer in use, because SSTables keep compacted versions until they are merged.
         var view = node.View.State.View;
         if (problem == ValueProblem.Damaged && (!view.Index.HasFiles || LostKey.IsInUse(view, version)))
         {
@@ -89,7 +95,8 @@ internal sealed class ValueChecker(ActorHost context, Replica node, UpkeepDisk d
             return;
         }
 
-        // If no value in use is damaged, it may be a compacted one that only the newest snapshot still refers to.
+        // If no live value is corrupt, the corrupt one may be compacted and referenced only by the newest snapshot, so request a new
+        // snapshot.
         (_suspects, _nextSuspects) = (null, context.Now + s_suspectPause);
         if (!_hasFoundDamage) context.Storage.Tell(ValuesMoved.Instance);
     }

@@ -12,12 +12,18 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Values;
 
 /// <summary>
-/// Replaces damaged values. It asks the other members in turn, one request at a time, and accepts only bytes with the checksum that this
-/// node's index has. If the state machine is blocked by a value that nobody has any more, it asks the leader for a snapshot instead.
+/// Repairs corrupt values in this node's value files with copies from other members. It is part of <see cref="ValueKeeper"/>.
 /// </summary>
 /// <remarks>
-/// <see cref="ValueDonor"/> answers on the other member. A value that is in use, and that every donor has refused, counts as lost:
-/// <see cref="LossReport"/> shows it as a problem. Its file is checked again later, because a member that has the value may return.
+/// <list type="number">
+/// <item>It requests the values from the other members round-robin, one request at a time. <see cref="ValueDonor"/> serves these
+/// requests.</item>
+/// <item>It accepts only bytes that match the checksum in this node's index, and writes them to a new location.</item>
+/// <item>A live value that no member supplies counts as lost, which <see cref="LossReport"/> reports. Its file is checked again later,
+/// because a member that has the value may return.</item>
+/// <item>If the state machine is blocked by a value that another member has already compacted, it requests the leader's snapshot
+/// instead.</item>
+/// </list>
 /// </remarks>
 internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values)
 {
@@ -25,7 +31,7 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
 
     private static readonly TimeSpan s_replyTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long after giving up on a value its file is checked again. A member that has the value may have returned.</summary>
+    /// <summary>How long after a failed repair the value's file is checked again. A member that has the value may have returned.</summary>
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
 
     private readonly DamageLog _log = new(context, node, values);
@@ -47,7 +53,8 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
             _givenUp.Clear();
         }
 
-        // The reply may be the message that is arriving. Another request would discard it, and queue a copy behind it.
+        // Extend the timeout while a message is slowly arriving, because it may be the reply. A retry would discard it and queue a copy
+        // behind it.
         if (_request is { } open && node.Peers.IsReceivingSlowly) _request = open with { SentAt = context.Now };
         if (_isWriting || values.Damaged.Count == 0 || context.Now - _request?.SentAt < s_replyTimeout) return;
         _request = null;
@@ -69,7 +76,7 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
         _attempts[value] = attempt = new((KeyVersion)value);
         _log.Found(attempt.Version);
 
-        // The check reads past the cache, which may still have the right bytes.
+        // Try the cache first. The scrubber bypasses it, so it may still have the correct bytes.
         var (reference, cached) = (value.Reference!.Value, new byte[value.ValueLength]);
         if (values.TryReadCached(reference.Location, reference.Crc, cached)) attempt.Add(node.Self, new(cached, IsCompacted: false));
         return attempt;
@@ -81,7 +88,7 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
         var donors = others.FindAll(id => node.GetSupportedLevel(id) >= FeatureLevel.ValueFiles);
         if (donors.Count == 0 && others.Count > 0)
         {
-            // Members with an older release supply no values, but one of them can lead.
+            // Members of an older release cannot supply values, but one of them can take over as leader.
             if (values.Blocking is not null && node.View.Core.Leader == node.Self && TryEscape()) context.Election.Tell(HandOver.Instance);
             return;
         }
@@ -102,10 +109,13 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
         }
     }
 
-    /// <summary>If the disk has no room, the values are given up, and found again by the next check.</summary>
+    /// <summary>
+    /// Writes the repaired values. If the disk is full, the repairs are abandoned, and the next check finds the values again.
+    /// </summary>
     private void Write(List<Attempt> attempts)
     {
-        (_isWriting, var isWritten) = (true, false);
+        _isWriting = true;
+        var isWritten = false;
         var batch = attempts.ConvertAll(attempt => ((StoredValue)attempt.Version, attempt.Bytes));
         disk.Run(() => isWritten = TryWrite(batch), () =>
         {
@@ -157,7 +167,7 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
         AskForSnapshot(node.View.State.AppliedIndex + 1, attempt.CompactedBy);
     }
 
-    /// <summary>Only a leader sends snapshots, so a leader hands over first.</summary>
+    /// <summary>Requests a snapshot. Only a leader sends snapshots, so a leader first transfers its leadership.</summary>
     private void AskForSnapshot(long index, MemberId successor)
     {
         var leader = node.View.Core.Leader;
@@ -166,8 +176,8 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
     }
 
     /// <summary>
-    /// The others may have applied the entry before they lost the value too. A node gives up one term for a value,
-    /// so that members that are all blocked do not pass the leadership around forever.
+    /// Transfers leadership, because the others may have applied the blocked entry before they lost the value too. It does so in only one
+    /// term per value, so that members that are all blocked do not pass the leadership around forever.
     /// </summary>
     private void HandOverOnce(KeyVersion blocking)
     {
@@ -177,7 +187,9 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
         if (_handOver.Term == core.Term && TryEscape()) context.Election.Tell(HandOver.Instance);
     }
 
-    /// <summary>Allows one attempt a second to get around a blocking value.</summary>
+    /// <summary>
+    /// Rate-limits the attempts to get past a blocking value (snapshot requests and leadership transfers) to one per second.
+    /// </summary>
     private bool TryEscape()
     {
         if (context.Now < _nextEscape) return false;
@@ -196,7 +208,7 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
         _givenUp[ValueFiles.GetNumber(location)] = location;
     }
 
-    /// <summary>The members' answers about one value. A large value arrives in pieces.</summary>
+    /// <summary>The progress of repairing one value. A large value arrives in pieces.</summary>
     private sealed class Attempt(KeyVersion version)
     {
         private byte[] _bytes = [];
@@ -231,10 +243,14 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
     }
 }
 
-/// <summary>Supplies values to members whose copies are damaged. Each member has at most one request in progress.</summary>
+/// <summary>
+/// The server side of value repair: supplies values to members whose copies are corrupt. Each member has at most one request in progress.
+/// </summary>
 internal sealed class ValueDonor(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values)
 {
-    /// <summary>Heartbeats queue behind a reply, so it is no larger than the window of a snapshot transfer.</summary>
+    /// <summary>
+    /// The size limit of a reply. It is no larger than the window of a snapshot transfer, because heartbeats queue behind a reply.
+    /// </summary>
     private const int MaxReplyBytes = 256 << 10;
 
     /// <summary>A member that applies nothing for this long may never catch up: its snapshot may need the lost value.</summary>
@@ -271,7 +287,10 @@ internal sealed class ValueDonor(ActorHost context, Replica node, UpkeepDisk dis
         }
     }
 
-    /// <summary>A value that may still be in this member's log gets no answer. A refusal could make it count as lost.</summary>
+    /// <summary>
+    /// Reads the requested values. A value that may still be in this member's unapplied log is left out, because a rejection could make it
+    /// count as lost.
+    /// </summary>
     private void Read(ValueRequest request, bool isCatchingUp, List<ValuePiece> pieces)
     {
         var (view, roomBytes) = (node.View.State.View, Math.Min(MaxReplyBytes, node.Options.Limits.FrameSizeBytes / 2));
@@ -284,7 +303,7 @@ internal sealed class ValueDonor(ActorHost context, Replica node, UpkeepDisk dis
     }
 }
 
-/// <summary>Keeps <see cref="ProblemKind.LostValues"/> up to date. Anyone can read a problem, so it names no keys.</summary>
+/// <summary>Keeps <see cref="ProblemKind.LostValues"/> up to date. The problem names no keys, because anyone can read it.</summary>
 internal sealed class LossReport(ActorHost context, Replica node, UpkeepDisk disk, LostValues lost)
 {
     /// <summary>The list is pruned once a second, or less often so that no more values than this are visited in a second.</summary>
@@ -326,7 +345,7 @@ internal sealed class LossReport(ActorHost context, Replica node, UpkeepDisk dis
     }
 }
 
-/// <summary>Tells the operator about damaged values. Each kind of line appears at most once in ten seconds.</summary>
+/// <summary>Logs corrupt, repaired and lost values. Each kind of line appears at most once in ten seconds.</summary>
 internal sealed class DamageLog(ActorHost context, Replica node, ValueStore values)
 {
     private readonly LogThrottle _throttle = new(context.Time, TimeSpan.FromSeconds(10));

@@ -7,7 +7,11 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Values;
 
-/// <summary>Writes new values, and connects the classes that keep the value files (docs/internals/storage.md).</summary>
+/// <summary>
+/// Runs the background maintenance of the value files, which hold large values outside the key index (key-value separation, as in WiscKey).
+/// It writes newly applied values to disk, and owns the components that reclaim space, scrub and repair. The <see cref="UpkeepActor"/>
+/// calls <see cref="Continue"/> after each batch of messages (docs/internals/storage.md).
+/// </summary>
 internal sealed class ValueKeeper
 {
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
@@ -36,7 +40,9 @@ internal sealed class ValueKeeper
         context.IsUpkeepBusy = IsBusy;
     }
 
-    /// <summary>Damage and garbage appear without a message, so the actor needs ticks as long as there are files.</summary>
+    /// <summary>
+    /// Whether the actor needs periodic ticks. It does while any file exists, because no message announces corruption or garbage.
+    /// </summary>
     public bool IsBusy => !_values.Files.IsEmpty || _values.New.HasBatch;
 
     public ValueReclaimer Reclaimer => _reclaimer;

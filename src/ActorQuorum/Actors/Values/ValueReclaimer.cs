@@ -11,15 +11,22 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Values;
 
 /// <summary>
-/// Decides when to reclaim the space of compacted values, runs the <see cref="ReclaimPass"/> at a limited rate, and deletes the files that
-/// it has emptied once no snapshot refers to them.
+/// Garbage collection for the value files, which hold large values outside the key index. It is part of <see cref="ValueKeeper"/>.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>It decides when MVCC compaction has left enough obsolete values to be worth reclaiming.</item>
+/// <item>A rate-limited <see cref="ReclaimPass"/> copies the live values out of the affected files. If the index is in SSTables,
+/// <see cref="IndexReclaimer"/> moves them during a merge instead.</item>
+/// <item>It deletes the emptied files once no snapshot refers to them.</item>
+/// </list>
+/// </remarks>
 internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker, ValueStore values)
 {
-    /// <summary>Each start of the node leaves a small file. This many of them are merged.</summary>
+    /// <summary>Each start of the node leaves a small file. They are merged when there are more than this many.</summary>
     private const int MaxSmallFiles = 16;
 
-    // The index is written again when the garbage has this part of its size.
+    // Rewriting the index is worthwhile when the garbage reaches the index's size divided by this number.
     public const int GarbageDivisor = 3;
     private const int GarbageDivisorIfShort = 16;
 
@@ -32,26 +39,33 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     private TimeSpan _nextLook;
     private TimeSpan _nextPass;
 
-    /// <summary>A 64th of a file: 1 MiB by default. Less garbage is not worth a pass.</summary>
+    /// <summary>
+    /// The size below which a file counts as small, and garbage is not worth a pass: 1/64 of a full file, or 1 MiB by default.
+    /// </summary>
     private long SmallBytes => values.Options.FileBytes / 64;
 
-    /// <summary>The next snapshot can be larger than the newest one.</summary>
+    /// <summary>The space to keep free for the next snapshot, which can be larger than the newest one.</summary>
     private long SnapshotBytes =>
         disk.Snapshots.Newest is { References: not null, SizeBytes: var bytes } ? bytes + Math.Min(bytes, UpkeepDisk.PieceBytes) : 0;
 
-    /// <summary>Whether a long read still uses a merged index file, and so the old locations of values.</summary>
+    /// <summary>Whether a long read still uses an SSTable that a merge has replaced, and therefore the old locations of values.</summary>
     private bool HasOldReaders =>
         values.Files.Indexes.Where(file => file.HasReaders).Except(node.View.State.View.Index.Older.Files.Select(run => run.File)).Any();
 
     public bool IsShort => node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsCrowded: true };
 
-    /// <summary>With index files, the pass that is worth making. A merge then moves the values.</summary>
+    /// <summary>
+    /// The pass that is due if the index is in SSTables, or null. <see cref="IndexReclaimer"/> carries it out during a merge.
+    /// </summary>
     public ReclaimPass? Wanted { get; private set; }
 
     /// <summary>For a purge, the files up to this number are emptied, however little garbage they have.</summary>
     public int EmptiesUpTo { get; set; }
 
-    /// <summary>Returns how much garbage is worth writing an index again. While puts are refused, any garbage is.</summary>
+    /// <summary>
+    /// Returns the amount of garbage that justifies rewriting an index of this size. While puts are rejected for lack of space, any amount
+    /// does.
+    /// </summary>
     public long GetMinGarbageBytes(long indexBytes)
     {
         if (node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsAtLimit: true }) return 0;
@@ -108,8 +122,8 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     }
 
     /// <summary>
-    /// A pass begins when the garbage is half as large as the values in use, or sooner if the disk is nearly full. It must also pay for
-    /// the index, which names the values and is therefore written again.
+    /// Returns whether the garbage has reached half the size of the live values, or less if the disk is nearly full. It must also justify
+    /// rewriting the index, which holds the locations of the values.
     /// </summary>
     private bool IsWorthAPass(List<ValueFile> files)
     {
@@ -127,7 +141,10 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
             : garbageBytes >= GetMinGarbageBytes(disk.Snapshots.Newest?.SizeBytes ?? 0);
     }
 
-    /// <summary>Each small file counts as much as the least garbage that is worth a pass.</summary>
+    /// <summary>
+    /// Returns whether the small files should be merged. Each counts as <see cref="SmallBytes"/> of garbage against the cost of rewriting
+    /// the index.
+    /// </summary>
     private bool HasManySmall(List<ValueFile> files)
     {
         var count = files.Count(file => file.State == ValueFileState.Sealed && file.SizeBytes < SmallBytes);

@@ -4,7 +4,10 @@ using Akka.Remote.Transport;
 
 namespace ActorQuorum.Compatibility.Frames;
 
-/// <summary>The transport that Akka.Remote creates. It forwards to the node's <see cref="FrameNetwork"/>.</summary>
+/// <summary>
+/// Adapts the obsolete <see cref="IFrameTransport"/> extension point, with which an application carries the members' messages itself, to
+/// Akka.Remote. Akka creates this transport from <see cref="Settings"/>, and it delegates to the node's <see cref="FrameNetwork"/>.
+/// </summary>
 internal sealed class FrameAkkaTransport : Akka.Remote.Transport.Transport
 {
     private readonly FrameNetwork _network;
@@ -15,7 +18,9 @@ internal sealed class FrameAkkaTransport : Akka.Remote.Transport.Transport
         (System, Config, SchemeIdentifier, MaximumPayloadBytes) = (system, config, FrameNetwork.Scheme, _network.PayloadLimitBytes);
     }
 
-    /// <summary>Selects this transport. The timeout is short, because Akka does not repeat a handshake message that was lost.</summary>
+    /// <summary>
+    /// The Akka settings that select this transport. The handshake timeout is short, because Akka does not resend a lost handshake message.
+    /// </summary>
     public static Config Settings { get; } = ConfigurationFactory.ParseString($$"""
         akka.remote {
           enabled-transports = ["akka.remote.frames"]

@@ -5,10 +5,13 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Compatibility.Frames;
 
-/// <summary>One end of an Akka.Remote connection that consists of frames.</summary>
+/// <summary>
+/// One end of an Akka.Remote association that <see cref="FrameNetwork"/> emulates over an application's datagram-like
+/// <see cref="IFrameTransport"/>.
+/// </summary>
 /// <remarks>
-/// No frame is delivered twice, because a repeated request could be applied twice. Frames are numbered, and each end chooses a random
-/// id, so that frames of an earlier connection never match. A frame that was overtaken counts as lost.
+/// Delivery is at most once, because a duplicated request could be applied twice. Data frames have sequence numbers, and a frame that
+/// arrives out of order is dropped. Each end also picks a random connection ID, so that frames of an earlier connection never match.
 /// </remarks>
 internal sealed class FrameConnection(FrameNetwork network, MemberId peer, Address local, Address remote) : AssociationHandle(local, remote)
 {
@@ -21,12 +24,15 @@ internal sealed class FrameConnection(FrameNetwork network, MemberId peer, Addre
 
     public ulong Id { get; } = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
 
-    /// <summary>Completes with the other end's id.</summary>
+    /// <summary>Completes with the other end's connection ID when the handshake has succeeded.</summary>
     public TaskCompletionSource<ulong> Opened { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public ulong RemoteId => Opened.Task.IsCompletedSuccessfully ? Opened.Task.Result : 0;
 
-    /// <summary>Closes the connection if the transport refuses the frame. Returning false would make Akka queue without a limit.</summary>
+    /// <summary>
+    /// Sends a payload, and closes the connection if the transport rejects it. It never returns false, because Akka would then queue
+    /// without a limit.
+    /// </summary>
     public override bool Write(ByteString payload)
     {
         bool isSent;
@@ -47,7 +53,7 @@ internal sealed class FrameConnection(FrameNetwork network, MemberId peer, Addre
 
     public bool Send(FrameKind kind, ReadOnlySpan<byte> payload = default) => network.Send(kind, peer, Id, RemoteId, number: 0, payload);
 
-    /// <summary>Ends the connection, and tells Akka.Remote and the other end.</summary>
+    /// <summary>Closes the connection, and notifies Akka.Remote and the other end.</summary>
     public void Close()
     {
         if (!network.Remove(this)) return;

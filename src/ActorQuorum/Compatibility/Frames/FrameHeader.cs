@@ -2,23 +2,29 @@ using System.Buffers.Binary;
 
 namespace ActorQuorum.Compatibility.Frames;
 
+/// <summary>
+/// The message types of the connection protocol that <see cref="FrameNetwork"/> runs over an application's <see cref="IFrameTransport"/>.
+/// </summary>
 internal enum FrameKind : byte
 {
-    /// <summary>Asks for a connection. The payload is the sender's peer address.</summary>
+    /// <summary>Requests a connection. The payload is the sender's peer address.</summary>
     Open = 1,
     Accept = 2,
     Data = 3,
     Close = 4,
 }
 
-/// <summary>The start of each frame: <c>AQFC</c>, the kind, and six little-endian numbers.</summary>
+/// <summary>
+/// The header of each frame that <see cref="FrameNetwork"/> sends: the magic bytes <c>AQFC</c>, the kind, and six little-endian 64-bit
+/// numbers.
+/// </summary>
 /// <param name="Kind">The purpose of the frame.</param>
 /// <param name="ClusterId">The sender's cluster.</param>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
-/// <param name="Source">The sender's id for the connection.</param>
-/// <param name="Target">The receiver's id for the connection, or zero until it is known.</param>
-/// <param name="Number">Counts the data frames of a connection, starting at 1.</param>
+/// <param name="Source">The sender's ID for the connection.</param>
+/// <param name="Target">The receiver's ID for the connection, or zero until it is known.</param>
+/// <param name="Number">The sequence number of a data frame within its connection, starting at 1.</param>
 internal readonly record struct FrameHeader(
     FrameKind Kind, ulong ClusterId, MemberId From, MemberId To, ulong Source, ulong Target, ulong Number)
 {

@@ -3,17 +3,20 @@ using ActorQuorum.Transport;
 
 namespace ActorQuorum.Compatibility.Frames;
 
-/// <summary>The members that a frame transport was told about. Akka.Remote knows addresses, but the transport needs ids.</summary>
+/// <summary>
+/// The address book of <see cref="FrameNetwork"/>. It maps the addresses that Akka.Remote uses to the member IDs that an application's
+/// <see cref="IFrameTransport"/> uses, and notifies that transport when a member is added or removed.
+/// </summary>
 internal sealed class FrameMembers(IFrameTransport transport, TimeProvider time)
 {
-    /// <summary>Lets Akka.Remote send its last messages to a member that was removed.</summary>
+    /// <summary>How long a removed member stays connected, so that Akka.Remote can send its last messages to it.</summary>
     private static readonly TimeSpan s_removalDelay = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<MemberId, Entry> _entries = [];
     private readonly Lock _gate = new();
     private bool _isStopped;
 
-    /// <summary>Returns the id for an address, or none. A current member takes precedence over a former one.</summary>
+    /// <summary>Returns the ID for an address, or <c>MemberId.None</c>. A current member takes precedence over a former one.</summary>
     public MemberId Find(Func<string, bool> isAddress)
     {
         lock (_gate)
@@ -25,7 +28,7 @@ internal sealed class FrameMembers(IFrameTransport transport, TimeProvider time)
         lock (_gate) Connect(id, new(address, IsMember: true));
     }
 
-    /// <summary>Adds a node that is not a known member, such as a new leader, so that it can be answered.</summary>
+    /// <summary>Adds a node that is not a known member, such as a new leader, so that replies can be sent to it.</summary>
     public void AddSender(MemberId id, string address)
     {
         lock (_gate)
@@ -52,7 +55,7 @@ internal sealed class FrameMembers(IFrameTransport transport, TimeProvider time)
         }
     }
 
-    /// <summary>Ends all calls to the transport.</summary>
+    /// <summary>Prevents any further calls to the transport.</summary>
     public void Stop()
     {
         lock (_gate) _isStopped = true;

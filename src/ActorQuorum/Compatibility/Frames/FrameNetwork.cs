@@ -13,7 +13,18 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Compatibility.Frames;
 
-/// <summary>Builds the connections that Akka.Remote needs from the frames of a program's <see cref="IFrameTransport"/>.</summary>
+/// <summary>
+/// Emulates the connections that Akka.Remote needs on top of the obsolete <see cref="IFrameTransport"/>, an application-supplied transport
+/// of single frames that may be lost, duplicated or delayed. <see cref="FrameAkkaTransport"/> delegates to this class.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>The connecting node repeats an <c>Open</c> frame with its connection ID, until the peer replies <c>Accept</c> with its own
+/// ID.</item>
+/// <item><c>Data</c> frames carry both IDs and a sequence number (see <see cref="FrameConnection"/>).</item>
+/// <item>A <c>Close</c> frame ends the connection. It is also the reply to a frame for an unknown connection.</item>
+/// </list>
+/// </remarks>
 internal sealed class FrameNetwork(
     Func<FrameTransportContext, IFrameTransport> create, NodeOptions options, ILoggerFactory loggers, TimeProvider time,
     ClusterIdentity identity, ulong clusterId)
@@ -46,7 +57,7 @@ internal sealed class FrameNetwork(
         return (_address, _listener);
     }
 
-    /// <summary>Creates and starts the program's transport.</summary>
+    /// <summary>Creates and starts the application's transport.</summary>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         var self = identity.Self;
@@ -157,7 +168,7 @@ internal sealed class FrameNetwork(
 
     private void Accept(FrameHeader header, ReadOnlySpan<byte> payload)
     {
-        // The sender repeats its request, so it can be ignored while the node starts.
+        // The sender retries its request, so it can be ignored while the node starts.
         if (!_listener.Task.IsCompletedSuccessfully || !_started.Task.IsCompletedSuccessfully) return;
         var address = payload.Length <= MemberContact.MaxTextBytes ? Encoding.UTF8.GetString(payload) : "";
         if (!MembersReader.IsHostAndPort(address))
@@ -179,7 +190,7 @@ internal sealed class FrameNetwork(
             }
         }
 
-        // Answer only when Akka.Remote is reading, because the first data frame would otherwise be lost.
+        // Reply only when Akka.Remote is reading, because the first data frame would otherwise be lost.
         _ = connection.ReadHandlerSource.Task.ContinueWith(_ => connection.Send(FrameKind.Accept), TaskScheduler.Default);
     }
 

@@ -6,7 +6,10 @@ using ActorQuorum.Remoting.Sockets;
 
 namespace ActorQuorum.Compatibility.Frames;
 
-/// <summary>Forwards to the node's peers, and also reports changes of the members to the frame transport.</summary>
+/// <summary>
+/// A decorator for the node's <see cref="IPeers"/>, used when the application supplies an <see cref="IFrameTransport"/>. It forwards every
+/// call, and also reports added and removed members to the <see cref="FrameNetwork"/>.
+/// </summary>
 internal sealed class FramePeers(IPeers peers, FrameNetwork network) : IPeers
 {
     public ulong Process => peers.Process;

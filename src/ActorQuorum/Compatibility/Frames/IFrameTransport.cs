@@ -2,9 +2,9 @@ using FormerId = ActorQuorum.Core.Raft.MemberId;
 
 namespace ActorQuorum.Transport;
 
-/// <summary>Carries frames between the members.</summary>
+/// <summary>A custom transport, implemented by an application, that carries the members' messages as frames (opaque byte blocks).</summary>
 /// <remarks>
-/// A frame must arrive whole and unchanged, or not at all. Frames may be lost, repeated and delayed. The transport must control who can
+/// A frame must arrive whole and unchanged, or not at all. Frames may be lost, duplicated and delayed. The transport must control who can
 /// send frames, because members trust each other.
 /// </remarks>
 [Obsolete("Implement Akka.Remote.Transport.Transport, and name it in NodeOptions.Akka.", DiagnosticId = Obsoletion.Id)]
@@ -28,7 +28,7 @@ public interface IFrameTransport : IAsyncDisposable
 [Obsolete("Implement Akka.Remote.Transport.Transport, and name it in NodeOptions.Akka.", DiagnosticId = Obsoletion.Id)]
 public interface IFrameReceiver
 {
-    /// <summary>Passes a frame to the node. The task completes when the node has room for the next frame.</summary>
+    /// <summary>Passes a frame to the node. The task completes when the node can accept the next frame (backpressure).</summary>
     ValueTask ReceiveAsync(ReadOnlyMemory<byte> frame, CancellationToken cancellationToken = default);
 
     /// <summary>Reports a broken connection, so that requests to the member fail sooner. Calling it is optional.</summary>

@@ -3,8 +3,14 @@ using Current = ActorQuorum.Processors.ProcessorTransaction;
 
 namespace ActorQuorum.StateMachines.Processors;
 
-/// <summary>Forwards to <see cref="Current"/>.</summary>
-/// <remarks>An implicit conversion would make the compiler choose the wrong <c>AddProcessor</c> for a method group.</remarks>
+/// <summary>
+/// The view of the store that a processor (an application's command handler) reads and writes. This type remains for compatibility with its
+/// former namespace, and forwards every call to <see cref="Current"/>.
+/// </summary>
+/// <remarks>
+/// It is a wrapper, because an implicit conversion would make the compiler choose the wrong <c>AddProcessor</c> overload for a method
+/// group.
+/// </remarks>
 [Obsolete("Use ActorQuorum.Processors.ProcessorTransaction.", DiagnosticId = Obsoletion.Id)]
 public sealed class ProcessorTransaction
 {

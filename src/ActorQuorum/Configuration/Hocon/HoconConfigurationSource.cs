@@ -3,6 +3,7 @@ using Microsoft.Extensions.Configuration;
 
 namespace ActorQuorum.Configuration.Hocon;
 
+/// <summary>The Microsoft.Extensions.Configuration source behind <c>AddHoconFile</c>.</summary>
 internal sealed class HoconConfigurationSource(string path) : IConfigurationSource
 {
     public IConfigurationProvider Build(IConfigurationBuilder builder) => new HoconConfigurationProvider(path);

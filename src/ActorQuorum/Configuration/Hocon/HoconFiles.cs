@@ -2,6 +2,7 @@ using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Configuration.Hocon;
 
+/// <summary>A file that is being parsed, linked to the file that included it so that include cycles can be detected.</summary>
 internal sealed record HoconFile(string Name, HoconFile? IncludedBy)
 {
     public int Depth => IncludedBy is null ? 0 : IncludedBy.Depth + 1;
@@ -9,9 +10,13 @@ internal sealed record HoconFile(string Name, HoconFile? IncludedBy)
     public bool IsWithin(string fullPath) => Path.GetFullPath(Name) == fullPath || (IncludedBy?.IsWithin(fullPath) ?? false);
 }
 
+/// <summary>A parsed <c>include</c> statement.</summary>
 internal sealed record HoconInclude(string Name, bool IsRequired, bool MayGuessExtension, Origin Origin, int NestingDepth);
 
-/// <summary>Reads files and their includes, enforcing <see cref="HoconLimits"/>.</summary>
+/// <summary>
+/// Loads a HOCON file and the files that it includes, and parses them into one syntax tree for <see cref="HoconResolver"/>. One instance
+/// serves one root file, so that it can enforce the <see cref="HoconLimits"/> across all its includes.
+/// </summary>
 internal sealed class HoconFiles
 {
     private readonly List<string> _missing = [];

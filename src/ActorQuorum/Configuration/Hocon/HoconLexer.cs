@@ -3,6 +3,9 @@ using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Configuration.Hocon;
 
+/// <summary>
+/// Splits HOCON (or JSON) text into tokens for <see cref="HoconParser"/>. It skips comments, and tracks line numbers for error messages.
+/// </summary>
 internal sealed class HoconLexer(string text, string file)
 {
     private const string Forbidden = "$\"{}[]:=,+#`^?!@*&\\";

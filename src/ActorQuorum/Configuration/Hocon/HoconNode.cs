@@ -1,6 +1,9 @@
 namespace ActorQuorum.Configuration.Hocon;
 
-/// <summary>A value as written in the file, before substitutions are resolved. Nodes are compared by reference.</summary>
+/// <summary>
+/// A node of the syntax tree that <see cref="HoconParser"/> produces: a value as written in the file, before <see cref="HoconResolver"/>
+/// resolves its substitutions. Nodes are compared by reference.
+/// </summary>
 internal abstract class HoconNode(Origin origin)
 {
     public Origin Origin { get; } = origin;

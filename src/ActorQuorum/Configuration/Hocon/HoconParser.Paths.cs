@@ -2,6 +2,7 @@ using System.Text;
 
 namespace ActorQuorum.Configuration.Hocon;
 
+// The part of the HOCON parser that reads path expressions (such as a.b."c.d") and include statements.
 internal sealed partial class HoconParser
 {
     /// <summary>Parses a path. Unquoted dots separate the elements, and inner whitespace is preserved.</summary>

@@ -3,10 +3,17 @@ using System.Text.RegularExpressions;
 namespace ActorQuorum.Configuration.Hocon;
 
 /// <summary>
-/// Parses one file into nodes. Substitutions are looked up relative to each path in <paramref name="scopes"/>: first the path at which
-/// this file is included, then the paths of the enclosing includes, and finally the root. <paramref name="depth"/> is the object nesting
-/// depth at the include statement.
+/// A recursive descent parser that turns one HOCON file into a syntax tree of <see cref="HoconNode"/>. Each node records its file and line,
+/// which Akka's own parser does not, so that configuration errors can point to them.
 /// </summary>
+/// <param name="text">The content of the file.</param>
+/// <param name="file">The file, and the chain of files that included it.</param>
+/// <param name="files">Loads included files.</param>
+/// <param name="scopes">
+/// The paths relative to which substitutions are looked up: first the path at which this file is included, then the paths of the enclosing
+/// includes, and finally the root.
+/// </param>
+/// <param name="depth">The object nesting depth at the include statement.</param>
 internal sealed partial class HoconParser(string text, HoconFile file, HoconFiles files, IReadOnlyList<HoconPath> scopes, int depth)
 {
     private readonly HoconLexer _lexer = new(text, file.Name);
@@ -144,6 +151,7 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
         return new SubstitutionNode(origin, [.. scopes.Select(scope => scope.Append(path)).Distinct()], isOptional);
     }
 
+    /// <summary>Throws an error with advice if the next value contains an unquoted colon, as in <c>host:port</c>.</summary>
     private void RequireQuotes(HoconPath? key)
     {
         if (_token.Kind is not (TokenKind.Unquoted or TokenKind.OpenBracket or TokenKind.Assign)) return;

@@ -2,6 +2,9 @@ using System.Text;
 
 namespace ActorQuorum.Configuration.Hocon;
 
+/// <summary>
+/// A HOCON path expression such as <c>cluster.members.n1</c>, as a list of keys. It appears in field names and substitutions.
+/// </summary>
 internal sealed record HoconPath(IReadOnlyList<string> Elements)
 {
     public static HoconPath Root { get; } = new([]);

@@ -1,6 +1,8 @@
 namespace ActorQuorum.Configuration.Hocon;
 
-/// <summary>Resolves parsed HOCON files into values.</summary>
+/// <summary>
+/// The entry point of the HOCON implementation: parses a file or a string, and resolves it into a tree of <see cref="HoconValue"/>.
+/// </summary>
 internal static class HoconReader
 {
     public static HoconObject ReadFile(string path) => Resolve([HoconFiles.Read(path)]);

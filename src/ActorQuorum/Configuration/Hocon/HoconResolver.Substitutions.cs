@@ -2,6 +2,7 @@ using System.Text;
 
 namespace ActorQuorum.Configuration.Hocon;
 
+// The part of the HOCON resolver that evaluates substitutions (${path}, with a fallback to environment variables) and concatenations.
 internal sealed partial class HoconResolver
 {
     private Outline? Substitute(SubstitutionNode substitution)

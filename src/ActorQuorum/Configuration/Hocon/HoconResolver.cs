@@ -3,9 +3,18 @@ using System.Runtime.CompilerServices;
 namespace ActorQuorum.Configuration.Hocon;
 
 /// <summary>
-/// Resolves nodes into values by merging the assignments to each key. Substitutions are evaluated lazily. A self-referential substitution
-/// resolves to the key's previous value, and is reported as a cycle if the key has no previous value.
+/// Turns HOCON syntax trees into final values, by merging the assignments to each key and resolving substitutions such as <c>${a.b}</c>.
+/// <see cref="HoconReader"/> uses it.
 /// </summary>
+/// <remarks>
+/// Resolution is lazy, so that an object can refer to its own fields:
+/// <list type="number">
+/// <item><see cref="MergeAssignments"/> evaluates a key only to an <see cref="Outline"/>, whose children are still unresolved. That is
+/// enough to look up a path.</item>
+/// <item><c>Complete</c> then resolves the children recursively.</item>
+/// </list>
+/// A self-referential substitution resolves to the key's previous value, and is reported as a cycle if there is none.
+/// </remarks>
 internal sealed partial class HoconResolver
 {
     private readonly ObjectOutline _root;

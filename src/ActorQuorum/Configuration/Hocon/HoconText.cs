@@ -3,7 +3,10 @@ using System.Text;
 
 namespace ActorQuorum.Configuration.Hocon;
 
-/// <summary>Writes resolved values as text for Akka's parser. That parser does not allow a comma after a closing brace.</summary>
+/// <summary>
+/// Serializes resolved values to HOCON text, so that the <c>akka</c> section can be passed to Akka's own parser. Fields are separated by
+/// newlines, because that parser does not allow a comma after a closing brace.
+/// </summary>
 internal static class HoconText
 {
     public static string Render(HoconValue value)

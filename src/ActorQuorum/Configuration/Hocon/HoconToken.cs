@@ -1,5 +1,6 @@
 namespace ActorQuorum.Configuration.Hocon;
 
+/// <summary>The kinds of tokens that <see cref="HoconLexer"/> produces.</summary>
 internal enum TokenKind
 {
     End,
@@ -17,7 +18,10 @@ internal enum TokenKind
     Unquoted,
 }
 
-/// <summary>A token, with the whitespace before it on the same line. Whitespace matters between two values.</summary>
+/// <summary>
+/// A HOCON token. <paramref name="Leading"/> is the whitespace before it on the same line, which is significant in a concatenation of
+/// strings.
+/// </summary>
 internal readonly record struct HoconToken(TokenKind Kind, string Text, string Leading, int Line)
 {
     public bool IsText => Kind is TokenKind.Quoted or TokenKind.Unquoted;

@@ -9,6 +9,7 @@ internal enum ScalarKind
     String,
 }
 
+/// <summary>A fully resolved HOCON value (scalar, array or object), with the file and line that it came from.</summary>
 internal abstract record HoconValue(Origin Origin)
 {
     public abstract string Describe();

@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace ActorQuorum.Configuration.Hocon;
 
-/// <summary>Explains the most common mistake in HOCON: an address, a path or a time without quotes. HOCON reads ':' as '='.</summary>
+/// <summary>
+/// Gives <see cref="HoconParser"/> a helpful error for the most common HOCON mistake: an unquoted address, path or time such as
+/// <c>127.0.0.1:7101</c>, in which HOCON reads the colon as a key separator.
+/// </summary>
 internal static partial class MissingQuotes
 {
     private const int MaxLength = 300;

@@ -1,8 +1,8 @@
 namespace ActorQuorum.Configuration.Hocon;
 
 /// <summary>
-/// A partly resolved value: its type and keys are known, but its children are still unresolved. This allows an object to refer to
-/// paths within itself.
+/// An intermediate result of <see cref="HoconResolver"/>: a value whose type and keys are known, but whose children are still unresolved.
+/// This allows an object to refer to paths within itself.
 /// </summary>
 internal abstract record Outline;
 

@@ -1,6 +1,8 @@
 namespace ActorQuorum.Configuration.Hocon;
 
-/// <summary>Tells which values must never be printed.</summary>
+/// <summary>
+/// Recognizes configuration keys that hold secrets, so that their values are left out of error messages and listings of the settings.
+/// </summary>
 internal static class Secrets
 {
     private static readonly string[] Words = ["password", "secret", "token", "credential", "connection-string"];

@@ -7,8 +7,9 @@ using Akka.Configuration;
 namespace ActorQuorum.Configuration.Loading;
 
 /// <summary>
-/// The <c>akka { }</c> section of a node's settings. Includes and substitutions are resolved first, and the result is passed to Akka's
-/// parser as text. Akka ignores unknown keys, so this class rejects keys that look like typos.
+/// Converts the <c>akka { }</c> section of a node's configuration to an Akka <see cref="Config"/>, for <see cref="NodeOptionsReader"/>.
+/// Includes and substitutions are resolved first, and the result is passed to Akka's parser as text. Akka ignores unknown keys, so this
+/// class rejects keys that look like typos.
 /// </summary>
 internal static class AkkaSection
 {
@@ -82,7 +83,10 @@ internal static class AkkaSection
         };
     }
 
-    /// <summary>Converts spellings that Akka does not know, such as <c>True</c> and <c>00:00:02</c>. The default tells the type.</summary>
+    /// <summary>
+    /// Converts spellings that Akka cannot parse, such as <c>True</c> and <c>00:00:02</c>. The setting's type is inferred from its default
+    /// value.
+    /// </summary>
     private static HoconScalar Convert(HoconScalar value, string defaultText) => value with
     {
         Text = defaultText switch

@@ -4,10 +4,16 @@ using ActorQuorum.Configuration.Sources;
 
 namespace ActorQuorum.Configuration.Loading;
 
-/// <summary>One key after all sources are merged. <paramref name="Value"/> is HOCON and JSON text, without secrets.</summary>
+/// <summary>
+/// The final value of one key after all sources are merged. <paramref name="Value"/> is valid as both HOCON and JSON, and has secrets
+/// masked.
+/// </summary>
 internal sealed record EffectiveSetting(string Key, string Value, string Source);
 
-/// <summary>Lists a node's settings with their sources.</summary>
+/// <summary>
+/// Lists the final value of each of a node's settings, and the source that set it, so that an operator can see which configuration is in
+/// effect.
+/// </summary>
 internal static class EffectiveSettings
 {
     public const string Default = "default";

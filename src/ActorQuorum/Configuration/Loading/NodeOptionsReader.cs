@@ -22,7 +22,7 @@ public static class NodeOptionsReader
     }
 
     /// <summary>Reads and validates the <c>actorquorum</c> section of a configuration from any source.</summary>
-    /// <param name="configuration">The program's configuration, or the section itself.</param>
+    /// <param name="configuration">The application's configuration, or the section itself.</param>
     /// <returns>The node's settings.</returns>
     /// <exception cref="ConfigurationException">The section is missing or invalid. The message has the details.</exception>
     public static NodeOptions Read(IConfiguration configuration)
@@ -53,7 +53,7 @@ public static class NodeOptionsReader
         var values = settings.Resolve(sources.NodeName).Node;
         UnknownKeyCheck.Check(values);
 
-        // The certificates may not exist yet.
+        // Accept https:// addresses without reading the TLS settings, because the certificates may not exist yet.
         var anyScheme = new AddressReader(IsTls: true, TlsKey: null);
         return MembersReader.Read(settings.ToSection(values).Section("cluster"), anyScheme, anyScheme);
     }
@@ -111,7 +111,8 @@ public static class NodeOptionsReader
         };
     }
 
-    /// <remarks><paramref name="members"/> is null in a constant election, which has no configured member list.</remarks>
+    /// <summary>Reads and validates the node's name.</summary>
+    /// <remarks><paramref name="members"/> is null in a broadcast election, which has no configured member list.</remarks>
     private static string ReadName(SettingsSection node, IReadOnlyList<MemberContact>? members, string? nodeName)
     {
         var names = string.Join(", ", members?.Select(m => m.Name) ?? []);

@@ -3,7 +3,10 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Configuration.Loading;
 
-/// <summary>Translates the first release's transport <c>akka.remote.mutual-tls</c> to <c>akka.remote.socket</c> with TLS.</summary>
+/// <summary>
+/// Keeps configurations from the first release working, by translating its transport <c>akka.remote.mutual-tls</c> to
+/// <c>akka.remote.socket</c> with TLS.
+/// </summary>
 internal static class OldMutualTls
 {
     private const string Transport = "akka.remote.mutual-tls";
@@ -14,7 +17,7 @@ internal static class OldMutualTls
     {
         if (Find(section, "remote", "enabled-transports") is not HoconArray { Items: [HoconScalar { Text: Transport }] }) return settings;
 
-        // TLS is on even if the certificate is missing, so that the node refuses to start instead of sending plaintext.
+        // Enable TLS even if the certificate is missing, so that the node fails to start instead of sending plaintext.
         var translated = ConfigurationFactory.ParseString($$"""
             akka.remote {
               enabled-transports = ["akka.remote.socket"]

@@ -3,7 +3,10 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Configuration.Reading;
 
-/// <summary>Reads addresses: host:port, or a URL as etcd and ASP.NET Core write them.</summary>
+/// <summary>
+/// Reads and validates the network addresses in a node's configuration. It accepts <c>host:port</c>, or a URL in the style of etcd and
+/// ASP.NET Core, and normalizes both to <c>host:port</c>.
+/// </summary>
 /// <param name="IsTls">Whether these addresses use TLS.</param>
 /// <param name="TlsKey">The key that turns TLS on for them, or null if they never use it.</param>
 internal sealed record AddressReader(bool IsTls, string? TlsKey)
@@ -58,7 +61,10 @@ internal sealed record AddressReader(bool IsTls, string? TlsKey)
         return addresses.Count > 0 ? addresses : ReadOnlyDictionary<string, string>.Empty;
     }
 
-    /// <summary>Reads the client addresses of other nodes. They keep https://, because their TLS does not depend on this node.</summary>
+    /// <summary>
+    /// Reads the client addresses of other nodes. They keep their https:// prefix, because whether they use TLS does not depend on this
+    /// node.
+    /// </summary>
     public static string[] ReadEndpoints(SettingsSection section, string key) => ReadList(section, key, text =>
         (text.StartsWith(Https, StringComparison.OrdinalIgnoreCase) ? Https : "")
         + new AddressReader(true, null).Read(text, problem => section.Error(key, problem)));

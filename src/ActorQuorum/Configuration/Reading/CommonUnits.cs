@@ -4,7 +4,10 @@ using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Configuration.Reading;
 
-/// <summary>Parses durations and sizes in HOCON's units, and as people write them elsewhere.</summary>
+/// <summary>
+/// Parses durations and sizes in configuration values. It extends <see cref="HoconUnits"/> with notations that users know from Go, .NET and
+/// other tools.
+/// </summary>
 internal static partial class CommonUnits
 {
     /// <summary>Also accepts any letter case, <c>2 sec</c>, <c>5 min</c>, Go's <c>1m30s</c> and .NET's <c>00:00:02</c>.</summary>
@@ -13,7 +16,7 @@ internal static partial class CommonUnits
         if (HoconUnits.TryParseDuration(text, out duration)) return true;
         text = text.Trim();
 
-        // With fewer parts, .NET reads "00:30" as minutes where many people mean seconds.
+        // Require hh:mm:ss, because .NET reads "00:30" as 30 minutes where many people mean seconds.
         if (text.AsSpan().Count(':') == 2) return TimeSpan.TryParseExact(text, "c", CultureInfo.InvariantCulture, out duration);
         var match = Parts().Match(text);
         duration = TimeSpan.Zero;

@@ -5,7 +5,8 @@ using ActorQuorum.Platform;
 namespace ActorQuorum.Configuration.Reading;
 
 /// <summary>
-/// Reads and validates the settings for <c>election.protocol = constant</c>. See <c>reference.conf</c> for the allowed values.
+/// Reads and validates the settings of the broadcast election (<c>election.protocol = constant</c>), in which nodes discover each other and
+/// elect a master without Raft. <c>reference.conf</c> documents the allowed values.
 /// </summary>
 internal static class ConstantElectionReader
 {

@@ -1,11 +1,14 @@
 namespace ActorQuorum.Configuration.Reading;
 
 /// <summary>
-/// Chooses the data directory of a node whose name comes from the command line. Several nodes may share a configuration file, but they
-/// must never share a directory. The configured directory is therefore used as is only if it is specific to this node. Otherwise the
-/// node's name is appended to the path, or replaces the last segment if that segment is the node name from the file. A directory that
-/// already has this node's data is specific to it.
+/// Chooses the data directory of a node whose name comes from the command line, because several nodes may share a configuration file but
+/// must never share a directory.
 /// </summary>
+/// <remarks>
+/// The configured directory is used unchanged if it is specific to this node: its path contains or depends on the name, or it already holds
+/// this node's data. Otherwise the name is appended, or replaces a last segment that is the node name in the file. For example, with <c>-n
+/// n2</c>, both <c>data</c> and <c>data/n1</c> (in n1's file) become <c>data/n2</c>.
+/// </remarks>
 internal static class DataDirectoryResolver
 {
     private const string IdentityName = "identity";
@@ -26,10 +29,12 @@ internal static class DataDirectoryResolver
         return BelongsTo(configured, name) && !File.Exists(Path.Combine(own, IdentityName)) ? configured : own;
     }
 
-    /// <summary>In Windows' extended paths, a slash is no separator.</summary>
+    /// <summary>Returns the separator to append. Windows' extended-length paths do not accept a forward slash.</summary>
     private static char GetSeparator(string path) => path.StartsWith(@"\\?\", StringComparison.Ordinal) ? '\\' : '/';
 
-    /// <summary>The node validates the identity file when it opens the directory.</summary>
+    /// <summary>
+    /// Returns whether the directory's identity file has this node's name. The node validates that file fully when it opens the directory.
+    /// </summary>
     private static bool BelongsTo(string directory, string name)
     {
         try

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Configuration.Reading;
 
+/// <summary>Reads and validates the <c>logging</c> section of a node's configuration.</summary>
 internal static class LoggingReader
 {
     private const long KiB = 1L << 10;

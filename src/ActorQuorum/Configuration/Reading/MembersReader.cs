@@ -5,7 +5,10 @@ using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Configuration.Reading;
 
-/// <summary>Reads <c>cluster.members</c>.</summary>
+/// <summary>
+/// Reads and validates <c>cluster.members</c>, the names and addresses of a cluster's initial members. Other code also uses its checks of
+/// names and addresses.
+/// </summary>
 internal static class MembersReader
 {
     public const int MaxMembers = 15;
@@ -50,7 +53,7 @@ internal static class MembersReader
     private static MemberContact Read(
         string label, HoconField member, AddressReader peers, AddressReader clients, Dictionary<string, string> usedAddresses)
     {
-        // Variables and JSON arrays cannot use every name as a key, so the name can also be a value.
+        // Environment variables and JSON arrays cannot express every name as a key, so a member can also have a "name" field.
         var name = (member.Value as HoconObject)?.Fields.GetValueOrDefault("name")?.Value switch
         {
             null => label,

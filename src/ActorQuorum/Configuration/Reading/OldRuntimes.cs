@@ -1,6 +1,9 @@
 namespace ActorQuorum.Configuration.Reading;
 
-/// <summary>Accepts <c>runtime = akka</c> of the first release. Every node runs on Akka.NET, so it means the default runtime.</summary>
+/// <summary>
+/// Parses the <c>runtime</c> setting, and also accepts the first release's value <c>akka</c>. Every node runs on Akka.NET, so that value
+/// means the default runtime.
+/// </summary>
 internal static class OldRuntimes
 {
     /// <summary>Returns the runtime with a current or former name, or null.</summary>

@@ -3,15 +3,21 @@ using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Configuration.Reading;
 
-/// <summary>Finds paths that are valid, but cannot be what their author meant. A node would create a directory with that name.</summary>
+/// <summary>
+/// Detects configured paths that are valid but almost certainly a mistake, such as an unexpanded <c>~</c> or <c>$HOME</c>. Without this
+/// check, a node would silently create a directory with that literal name.
+/// </summary>
 internal static partial class PathCheck
 {
-    /// <summary>Returns the problem, to follow the key in a message, or null. A path that exists is accepted: it may hold data.</summary>
+    /// <summary>
+    /// Returns the rest of an error message that starts with the key, or null if the path is fine. A path that exists is always accepted,
+    /// because it may hold data.
+    /// </summary>
     public static string? FindProblem(string path) => Explain(path) is { } problem && !Path.Exists(path) ? problem : null;
 
     private static string? Explain(string path) => path switch
     {
-        // The message must not repeat a private key.
+        // Check this first, because the other messages would print the private key.
         _ when path.Contains("-----BEGIN", StringComparison.Ordinal) => "must be the path of a file, not its content.",
         _ when path.Any(char.IsControl) =>
             $"contains a control character, because \\ starts an escape such as \\n or \\t: write \"{WithSlashes(path)}\".",

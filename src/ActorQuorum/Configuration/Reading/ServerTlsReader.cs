@@ -2,6 +2,10 @@ using ActorQuorum.Platform.Certificates;
 
 namespace ActorQuorum.Configuration.Reading;
 
+/// <summary>
+/// Reads the <c>server.tls</c> section of a node's configuration. It rejects contradictory or ineffective keys, so that a mistake never
+/// silently weakens security.
+/// </summary>
 internal static class ServerTlsReader
 {
     private static readonly Dictionary<string, ClientCertificates> Modes = new(StringComparer.OrdinalIgnoreCase)

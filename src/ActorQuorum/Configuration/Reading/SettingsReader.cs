@@ -4,7 +4,8 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.Configuration.Reading;
 
 /// <summary>
-/// Reads the sections of the configuration, and checks the range of each key. <c>reference.conf</c> documents the ranges.
+/// Converts the sections of a node's configuration to their options records for <see cref="NodeOptionsReader"/>, and checks the range of
+/// each key. <c>reference.conf</c> documents the ranges.
 /// </summary>
 internal static class SettingsReader
 {

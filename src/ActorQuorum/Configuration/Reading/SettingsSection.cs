@@ -4,8 +4,9 @@ using ActorQuorum.Configuration.Hocon;
 namespace ActorQuorum.Configuration.Reading;
 
 /// <summary>
-/// Reads one configuration object. Each getter validates the type and range of a value. Keys that are missing from
-/// <paramref name="values"/> are read from <paramref name="reference"/>.
+/// Typed access to one section of a node's configuration. Each getter validates the type and range of a value, and throws a
+/// <see cref="ConfigurationException"/> with the value's file and line. Keys that are missing from <paramref name="values"/> are read from
+/// the defaults in <paramref name="reference"/>.
 /// </summary>
 internal sealed class SettingsSection(string path, HoconObject values, HoconObject reference, Origin fallback)
 {
@@ -64,7 +65,9 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
     public string? OptionalPath(string key) =>
         OptionalText(key) is { } text && PathCheck.FindProblem(text) is { } problem ? throw Error(key, problem) : OptionalText(key);
 
-    /// <summary>Returns the strings of an array. A variable or a flag holds them in one string, separated by commas.</summary>
+    /// <summary>
+    /// Returns the strings of an array. An environment variable or a command-line flag supplies them as one comma-separated string.
+    /// </summary>
     public IReadOnlyList<string> Texts(string key)
     {
         var value = Field(key).Value;

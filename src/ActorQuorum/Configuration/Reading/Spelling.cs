@@ -1,6 +1,6 @@
 namespace ActorQuorum.Configuration.Reading;
 
-/// <summary>Suggests a known key for a misspelled key.</summary>
+/// <summary>Finds the "did you mean" suggestion for an unknown configuration key, by Levenshtein distance to the known keys.</summary>
 internal static class Spelling
 {
     // Longer keys get no suggestion, which bounds the cost of computing the edit distance.

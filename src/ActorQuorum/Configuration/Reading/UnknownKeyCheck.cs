@@ -2,7 +2,10 @@ using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Configuration.Reading;
 
-/// <summary>Rejects unknown keys. Otherwise a misspelled key would silently keep its default.</summary>
+/// <summary>
+/// Rejects configuration keys that are not in <c>reference.conf</c>, because a misspelled setting would otherwise silently keep its
+/// default.
+/// </summary>
 internal static class UnknownKeyCheck
 {
     public const string Members = "cluster.members";

@@ -4,7 +4,10 @@ using AkkaObject = Akka.Configuration.Hocon.HoconObject;
 
 namespace ActorQuorum.Configuration.Sources;
 
-/// <summary>The keys that a node's actor system knows, with their defaults.</summary>
+/// <summary>
+/// The known keys of the <c>akka</c> section and their defaults, from the reference configurations of the node, Akka.Remote and Akka. They
+/// are used to detect typos and to normalize the spelling of keys.
+/// </summary>
 internal static class AkkaKeys
 {
     public const string Root = "akka";
@@ -15,6 +18,7 @@ internal static class AkkaKeys
 
     public static Config Reference => s_reference.Value;
 
+    /// <summary>Returns the keys directly below a path, which starts with <c>akka</c>.</summary>
     public static HashSet<string> GetKnown(IReadOnlyList<string> path)
     {
         var keys = new HashSet<string>(StringComparer.Ordinal);

@@ -8,7 +8,7 @@ internal static class EnvironmentSettings
 {
     public const string Prefix = "ACTORQUORUM__";
 
-    /// <summary>Returns the variables of this process, sorted by name.</summary>
+    /// <summary>Returns the environment variables of this process, sorted by name.</summary>
     public static SortedDictionary<string, string> GetVariables() => new(
         Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
             .ToDictionary(variable => (string)variable.Key, variable => (string?)variable.Value ?? ""),

@@ -3,7 +3,10 @@ using ActorQuorum.Configuration.Reading;
 
 namespace ActorQuorum.Configuration.Sources;
 
-/// <summary>Finds what looks like a setting, but is not read. It can have another purpose, so it causes a warning and no error.</summary>
+/// <summary>
+/// Finds input that looks like a setting but has no effect: a section outside <c>actorquorum { }</c>, or an environment variable with
+/// single instead of double underscores. These cause warnings rather than errors, because they may have another purpose.
+/// </summary>
 internal static class IgnoredSettings
 {
     private const string Root = ReferenceConfiguration.RootKey;
@@ -21,7 +24,7 @@ internal static class IgnoredSettings
         {
             if (name.StartsWith(EnvironmentSettings.Prefix, StringComparison.OrdinalIgnoreCase) || substituted.Contains(name)) continue;
 
-            // Names of sections are left out, because role scripts get variables such as ACTORQUORUM_NODE.
+            // Do not match names of sections, because role scripts receive environment variables such as ACTORQUORUM_NODE.
             var key = UnknownKeyCheck.Paths.FirstOrDefault(path => KeyNames.GetKnown([Root, .. path.Split('.')]).Count == 0
                 && KeyNames.AreSame(path.Replace('.', '_'), name[Root.Length..]));
             if (key is null) continue;

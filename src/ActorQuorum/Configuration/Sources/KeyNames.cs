@@ -3,17 +3,22 @@ using ActorQuorum.Configuration.Reading;
 
 namespace ActorQuorum.Configuration.Sources;
 
-/// <summary>Compares keys without regard to letter case, '-' and '_', so that <c>DataDir</c> and <c>DATA_DIR</c> are data-dir.</summary>
+/// <summary>
+/// Compares configuration keys while ignoring letter case, '-' and '_', so that <c>DataDir</c> and <c>DATA_DIR</c> both match
+/// <c>data-dir</c>.
+/// </summary>
 internal static class KeyNames
 {
     public static bool AreSame(string a, string b) => Fold(a) == Fold(b);
 
     public static string Fold(string key) => string.Concat(key.Where(c => c is not ('-' or '_')).Select(char.ToLowerInvariant));
 
-    /// <summary>Whether a key is spelled like the name of an environment variable.</summary>
+    /// <summary>Whether a key is in upper case, like the name of an environment variable.</summary>
     public static bool IsCapitals(string key) => key.Any(char.IsUpper) && !key.Any(char.IsLower);
 
-    /// <summary>Returns the known keys of the section at a path, which starts with the root key. A value has none.</summary>
+    /// <summary>
+    /// Returns the known keys of the section at a path, which starts with the root key. The result is empty if the path is not a section.
+    /// </summary>
     public static IReadOnlyCollection<string> GetKnown(string[] path) => path switch
     {
         [] => [ReferenceConfiguration.RootKey, AkkaKeys.Root],

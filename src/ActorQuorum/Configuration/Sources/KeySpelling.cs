@@ -5,21 +5,26 @@ using ActorQuorum.Configuration.Reading;
 namespace ActorQuorum.Configuration.Sources;
 
 /// <summary>
-/// Rewrites the keys of each source as <c>reference.conf</c> spells them, before the sources are merged. Unknown keys stay as they
-/// are, so that the error can quote them.
+/// Normalizes the keys of each configuration source to their spelling in <c>reference.conf</c>, so that <see cref="MergedSettings"/> can
+/// merge HOCON files, JSON files and environment variables. For example, <c>Node:DataDir</c> and <c>NODE__DATA_DIR</c> both become
+/// <c>node.data-dir</c>.
 /// </summary>
-/// <param name="keepsCapitals">Whether the variable <c>…__MEMBERS__N1__PEER</c> names the member N1 rather than n1.</param>
+/// <remarks>
+/// It also expands shorthands such as <c>storage = memory</c>, moves <c>actorquorum.akka</c> to the root, and matches member names to those
+/// of earlier sources. Unknown keys are left unchanged, so that the error can quote them.
+/// </remarks>
+/// <param name="keepsCapitals">Whether the environment variable <c>…__MEMBERS__N1__PEER</c> names the member N1 rather than n1.</param>
 internal sealed class KeySpelling(bool keepsCapitals)
 {
     private const string Root = ReferenceConfiguration.RootKey;
 
-    // A member's key, and its name. They differ if it has the key "name".
+    // The members seen so far, by key and name. The two differ if the member has a "name" field.
     private readonly List<(string Key, string Name)> _earlierMembers = [];
     private readonly List<(string Key, string Name)> _fileMembers = [];
     private ObjectNode _akka = null!;
     private bool _isFile;
 
-    /// <summary>Rewrites one source. Call it for the sources in their order.</summary>
+    /// <summary>Normalizes one source. Call this method for the sources in order, from lowest to highest precedence.</summary>
     public ObjectNode Rewrite(ObjectNode layer, bool isFile)
     {
         var result = new ObjectNode(layer.Origin);
@@ -31,7 +36,8 @@ internal sealed class KeySpelling(bool keepsCapitals)
             {
                 var (name, value) = Find([], key, assignment);
 
-                // Substitutions can refer to any root key by its own spelling. A key without settings is the user's own.
+                // In a file, keep the original root key too, because substitutions may refer to it. A similar key that contains no known
+                // settings belongs to the user, and is not normalized.
                 var isOurs = name == key || (value is ObjectNode section && (!isFile || !hasRoot || HasSettings(section)));
                 if (isFile && name != key) result.Assign([key], assignment.KeyOrigin, assignment.Value);
                 if (name == AkkaKeys.Root && !(isFile && key == name)) AddSockets(assignment.KeyOrigin, value);
@@ -47,7 +53,10 @@ internal sealed class KeySpelling(bool keepsCapitals)
     private static bool HasSettings(ObjectNode section) =>
         section.Fields.Keys.Any(key => KeyNames.GetKnown([Root]).Any(known => KeyNames.AreSame(known, key.Split(':', '.')[0])));
 
-    /// <summary>In a program's settings, <c>akka</c> is for the program's own actor system, which has no socket transport.</summary>
+    /// <summary>
+    /// Copies only <c>akka.remote.socket</c>. The rest of an application's <c>akka</c> section is for its own actor system, which has no
+    /// socket transport.
+    /// </summary>
     private void AddSockets(Origin origin, HoconNode akka)
     {
         foreach (var socket in Children(Rewrite([AkkaKeys.Root], akka), "remote").SelectMany(remote => Children(remote, "socket")))
@@ -101,7 +110,9 @@ internal sealed class KeySpelling(bool keepsCapitals)
         return (isAkkaVariable ? key.ToLowerInvariant().Replace('_', '-') : key, assignment.Value);
     }
 
-    /// <summary>A member's name is part of the cluster's id, so every node must arrive at the same spelling.</summary>
+    /// <summary>
+    /// Returns the normalized key of a member. All nodes must arrive at the same spelling, because the cluster ID is a hash of the names.
+    /// </summary>
     private (string Name, HoconNode Value) FindMember(string key, Assignment assignment)
     {
         var separator = key.LastIndexOfAny([':', '.']);

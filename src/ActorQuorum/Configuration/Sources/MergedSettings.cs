@@ -3,7 +3,10 @@ using ActorQuorum.Configuration.Reading;
 
 namespace ActorQuorum.Configuration.Sources;
 
-/// <summary>All sources of a node's settings, on top of <c>reference.conf</c>.</summary>
+/// <summary>
+/// Merges all sources of a node's configuration for <see cref="NodeOptionsReader"/>. From lowest to highest precedence, they are
+/// <c>reference.conf</c>, the files, the flat sources such as environment variables and flags, and the node name from the command line.
+/// </summary>
 internal sealed class MergedSettings
 {
     private const string Root = ReferenceConfiguration.RootKey;
@@ -52,11 +55,13 @@ internal sealed class MergedSettings
     /// <summary>The position of the root object, for errors about missing keys.</summary>
     public Origin Start { get; }
 
+    /// <summary>Warnings about optional includes that do not exist.</summary>
     public IReadOnlyList<string> MissingIncludes { get; }
 
+    /// <summary>Warnings about input that looks like a setting but has no effect.</summary>
     public IReadOnlyList<string> Ignored { get; }
 
-    /// <summary>A missing include is the likely cause of an error, so the message mentions it.</summary>
+    /// <summary>Adds the missing includes to an error's message, because they are its likely cause.</summary>
     public ConfigurationException MentionIncludes(ConfigurationException e) =>
         new(e.File, e.Line, $"{e.Problem} {string.Join(' ', MissingIncludes)}", e);
 
@@ -73,7 +78,10 @@ internal sealed class MergedSettings
 
     public SettingsSection ToSection(HoconObject node) => new("", node, ReferenceConfiguration.Values, Start);
 
-    /// <summary>Other root keys are ignored, so a typo would silently drop a setting. A variable may have a similar name, though.</summary>
+    /// <summary>
+    /// Rejects a misspelled root key, which would otherwise be ignored along with its settings. A similar key without settings is allowed
+    /// next to the correct one, because it may exist for substitutions.
+    /// </summary>
     private static void CheckRootKeys(ObjectNode file)
     {
         foreach (var (key, values) in file.Fields)

@@ -4,10 +4,11 @@ using Microsoft.Extensions.Configuration;
 
 namespace ActorQuorum.Configuration.Sources;
 
-/// <summary>
-/// Reads settings from a program's IConfiguration. It treats <c>DataDir</c> and <c>DATA_DIR</c> as different keys, so each of its
-/// providers becomes a layer, and the later one wins here too.
-/// </summary>
+/// <summary>Reads a node's settings from an application's <see cref="IConfiguration"/>, for <see cref="NodeOptionsReader"/>.</summary>
+/// <remarks>
+/// <see cref="IConfiguration"/> treats <c>DataDir</c> and <c>DATA_DIR</c> as different keys, so it cannot decide which overrides the other.
+/// Each of its providers therefore becomes a separate layer, and later providers win after the keys are normalized.
+/// </remarks>
 internal static class ProgramSettings
 {
     private const string Root = ReferenceConfiguration.RootKey;
@@ -42,8 +43,9 @@ internal static class ProgramSettings
     }
 
     /// <summary>
-    /// If providers spell a member's name differently, stored cluster ids depend on the spelling that the IConfiguration shows. That
-    /// applies only to members whose keys are in lower case, because no release accepted others.
+    /// Gives a member the spelling that the merged <see cref="IConfiguration"/> reports, if providers differ in letter case, because
+    /// existing cluster IDs were computed from that spelling. This applies only to members with the lower-case keys <c>peer</c> and
+    /// <c>client</c>, since earlier releases accepted no others.
     /// </summary>
     private static Setting WithShownName(IConfiguration root, Setting setting) =>
         setting.Path is [_, _, var members, var name, _] && KeyNames.AreSame(members, "members")
@@ -53,7 +55,10 @@ internal static class ProgramSettings
             ? setting with { Path = [.. setting.Path.Take(3), shown.Key, setting.Path[4]] }
             : setting;
 
-    /// <summary>A section hides its providers. Keys in capitals are taken for variables, which normally override files.</summary>
+    /// <summary>
+    /// Reads a section, whose providers are not accessible. Upper-case keys are assumed to be environment variables, and override the
+    /// others.
+    /// </summary>
     private static Setting[][] ReadSection(IConfiguration configuration)
     {
         var sections = IsRoot(configuration)

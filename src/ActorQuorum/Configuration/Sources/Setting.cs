@@ -3,7 +3,9 @@ using ActorQuorum.Configuration.Reading;
 
 namespace ActorQuorum.Configuration.Sources;
 
-/// <summary>One value from a source that has no nesting: a variable, a flag, or a provider of an IConfiguration.</summary>
+/// <summary>
+/// One configuration value from a flat source: an environment variable, a command-line flag, or a provider of an <c>IConfiguration</c>.
+/// </summary>
 /// <param name="Path">The key as the user spelled it, starting with the root key.</param>
 /// <param name="Value">The text, or null.</param>
 /// <param name="Origin">The source, for messages.</param>
@@ -21,7 +23,9 @@ internal sealed record Setting(IReadOnlyList<string> Path, string? Value, Origin
         return new([ReferenceConfiguration.RootKey, .. path], value, new(source, 0));
     }
 
-    /// <summary>Nests the settings as a file does. Later settings override earlier ones.</summary>
+    /// <summary>
+    /// Converts settings to a HOCON syntax tree, so that they can be merged with files. Later settings override earlier ones.
+    /// </summary>
     public static ObjectNode ToLayer(IReadOnlyList<Setting> settings, Origin origin)
     {
         var root = new ObjectNode(origin);
@@ -29,7 +33,7 @@ internal sealed record Setting(IReadOnlyList<string> Path, string? Value, Origin
         {
             if (path.Count > HoconLimits.NestingDepth) throw source.Error($"the key has more than {HoconLimits.NestingDepth} parts.");
 
-            // A variable keeps the line end of the file that it was read from.
+            // Trim the newline that an environment variable keeps when its value was read from a file.
             var scalar = value is null
                 ? new HoconScalar(source, ScalarKind.Null, "null")
                 : new HoconScalar(source, ScalarKind.String, value.TrimEnd('\r', '\n'));

@@ -6,7 +6,16 @@ namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 
 internal readonly record struct BoltEntry(byte[] Key, byte[] Value);
 
-/// <summary>Writes a bbolt database from sorted entries, followed by its hash. It holds one page of each level in memory.</summary>
+/// <summary>
+/// Writes a bbolt database (the B+tree file format of etcd) followed by its SHA-256 hash, for <see cref="EtcdSnapshotWriter"/>.
+/// </summary>
+/// <remarks>
+/// Each bucket is bulk-loaded bottom-up from sorted entries, so only about one page per tree level is in memory:
+/// <list type="number">
+/// <item>Entries are added to a leaf page. A full page is written, and its first key and page number are added to the level above.</item>
+/// <item><see cref="Complete"/> writes the tree that lists the buckets, the two meta pages, an empty free list, and the hash.</item>
+/// </list>
+/// </remarks>
 internal sealed class BoltBuilder(Stream output)
 {
     private const int PageBytes = 4096;
@@ -14,7 +23,9 @@ internal sealed class BoltBuilder(Stream output)
     private const ushort FreeListFlag = 16;
     private const int FreeListPage = 2;
 
-    /// <summary>bbolt fails when it rebalances below a branch with fewer children.</summary>
+    /// <summary>
+    /// The minimum number of entries in a page, because bbolt fails when it rebalances below a branch with fewer children.
+    /// </summary>
     private const int MinEntries = 2;
 
     private readonly SortedDictionary<string, byte[]> _buckets = new(StringComparer.Ordinal);
@@ -56,7 +67,9 @@ internal sealed class BoltBuilder(Stream output)
         for (var i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt32LittleEndian(into[(i * sizeof(int))..], numbers[i]);
     }
 
-    /// <summary>Returns the encoded number of the root page. In a branch, such numbers are the values.</summary>
+    /// <summary>
+    /// Writes a tree, and returns the encoded number of its root page. The values in branch pages are such encoded page numbers too.
+    /// </summary>
     private byte[] WriteTree(IEnumerable<BoltEntry> sorted, int entryFlags)
     {
         List<List<BoltEntry>> levels = [[]];
@@ -68,8 +81,10 @@ internal sealed class BoltBuilder(Stream output)
         {
             if (level == levels.Count) levels.Add([]);
             levels[level].Add(entry);
-            if (levels[level].Count - MinEntries is >= MinEntries and var count && Measure(levels[level].SkipLast(1)) > PageBytes)
-                Flush(level, count);
+
+            // Hold back MinEntries entries, so that the last page of the level is never too small.
+            var count = levels[level].Count - MinEntries;
+            if (count >= MinEntries && Measure(levels[level].SkipLast(1)) > PageBytes) Flush(level, count);
         }
 
         void Flush(int level, int count)

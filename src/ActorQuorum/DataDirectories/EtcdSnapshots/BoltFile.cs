@@ -10,15 +10,17 @@ namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 internal delegate void BoltVisitor(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
 /// <summary>
-/// Reads the buckets of a bbolt database, one page at a time. Pages have no checksums, so every offset, length and order is checked.
-/// Each page can be read only once, which limits the work to the size of the file. Buckets within buckets count as damage, because etcd
-/// has none.
+/// Reads the buckets of a bbolt database (the B+tree file format of etcd) one page at a time, for <see cref="EtcdSnapshotReader"/>.
 /// </summary>
+/// <remarks>
+/// Pages have no checksums, so every offset, length and key order is validated. Each page may be visited only once, which bounds the work
+/// by the size of the file. Nested buckets are treated as corruption, because etcd has none.
+/// </remarks>
 internal sealed class BoltFile
 {
     public const int MaxDepth = 32;
 
-    /// <summary>The limit for a page with its overflow pages. bbolt puts up to four values of any size into one.</summary>
+    /// <summary>The size limit for a page with its overflow pages. bbolt puts up to four values of any size into one page.</summary>
     public const int MaxNodeBytes = 512 << 20;
 
     private const int MaxBuckets = 64;
@@ -60,7 +62,7 @@ internal sealed class BoltFile
         _previousKey.Clear();
         _offset = found.Offset;
 
-        // A small bucket has no root page. Its only leaf follows its header.
+        // A small (inline) bucket has no root page. Its only leaf follows its header.
         if (BinaryPrimitives.ReadInt64LittleEndian(found.Value) is not 0 and var root) Walk(root, depth: 1, visit, hasBuckets: false);
         else ReadLeaf(found.Value.AsSpan(BucketHeaderBytes), found.ValueOffset + BucketHeaderBytes, visit, hasBuckets: false);
     }
@@ -165,7 +167,7 @@ internal sealed class BoltFile
             visit(key, value);
         }
 
-        // bbolt writes pages from cleared buffers, so other bytes are entries that a damaged count would hide.
+        // bbolt writes pages from zeroed buffers, so any nonzero bytes are entries that a corrupt count would hide.
         if (count == 0 && node[PageHeaderBytes..].ContainsAnyExcept((byte)0)) throw Damaged("an empty page has content");
     }
 
@@ -175,7 +177,9 @@ internal sealed class BoltFile
         return PageHeaderBytes + (count * ElementBytes) <= node.Length ? count : throw Damaged($"{count} entries do not fit into a page");
     }
 
-    /// <summary>Keys and values follow the list of entries without gaps. Requiring that also detects a wrong count or length.</summary>
+    /// <summary>
+    /// Returns the next key or value. They must follow the element list without gaps, which also detects a wrong count or length.
+    /// </summary>
     private ReadOnlySpan<byte> TakeData(ReadOnlySpan<byte> node, long start, long length, ref int next)
     {
         if (start != next || length > node.Length - next) throw Damaged("an entry has a wrong position or length");

@@ -32,7 +32,8 @@ internal readonly record struct BoltHeader(int PageBytes, long Root, long Pages)
             && (BinaryPrimitives.ReadUInt32LittleEndian(magic) == Magic || BinaryPrimitives.ReadUInt32BigEndian(magic) == Magic);
     }
 
-    /// <remarks>Both pages must be intact. bbolt falls back to the older one, which would silently lose the last changes.</remarks>
+    /// <summary>Reads both meta pages, and returns the newer one.</summary>
+    /// <remarks>Both must be intact. bbolt itself falls back to the older one, which would silently lose the last changes.</remarks>
     public static BoltHeader Read(IFile file, string path)
     {
         if (file.Length > MaxFileBytes)

@@ -3,13 +3,21 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 
-/// <summary>Reads values where they are in etcd's database. A value is contiguous there, so its location is its offset.</summary>
+/// <summary>
+/// Reads large values on demand from an etcd snapshot that is being imported, so that they need not fit in memory. A value is contiguous in
+/// etcd's bbolt file, so its location is simply its file offset.
+/// </summary>
 internal sealed class BoltValues(IFile file, string path) : ValueSource
 {
-    /// <summary>In etcd's encoding, only the lease can follow the value.</summary>
+    /// <summary>
+    /// The most bytes that can follow the value in etcd's <c>KeyValue</c> message, where only the lease field comes after it.
+    /// </summary>
     private const int MaxTrailingBytes = 16;
 
-    /// <summary>Returns the place of a value within the entry at <paramref name="offset"/>, or null if it is not at its end.</summary>
+    /// <summary>
+    /// Returns a reference to a value within the encoded entry at <paramref name="offset"/>, or null if the value is not near the end of
+    /// the entry.
+    /// </summary>
     public ValueReference? Find(ReadOnlySpan<byte> value, ReadOnlySpan<byte> entry, long offset)
     {
         var start = Math.Max(0, entry.Length - value.Length - MaxTrailingBytes);

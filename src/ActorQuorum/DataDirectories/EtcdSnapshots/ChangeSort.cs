@@ -8,12 +8,16 @@ namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 /// <param name="Message">The encoded <c>KeyValue</c>.</param>
 internal readonly record struct EtcdChange(long Revision, bool IsDelete, byte[] Message);
 
-/// <summary>Sorts changes by revision, and keeps the order within one. What exceeds the memory goes to temporary files.</summary>
+/// <summary>
+/// A stable external merge sort that orders changes by revision. <see cref="EtcdSnapshotWriter"/> needs it because this store lists changes
+/// by key, whereas etcd stores them by revision. Changes that exceed the memory limit are spilled to temporary files as sorted runs.
+/// </summary>
 internal sealed class ChangeSort(Func<Stream> createFile, long memoryBytes) : IDisposable
 {
+    /// <summary>The estimated memory overhead of one buffered change.</summary>
     private const int ChangeBytes = 100;
 
-    /// <summary>So many files of one level become one of the next, which bounds the open files and the changes in a merge.</summary>
+    /// <summary>This many runs of one level are merged into one run of the next level, which bounds the number of open files.</summary>
     private const int MaxMerged = 32;
 
     private readonly List<(Stream File, int Level)> _runs = [];
@@ -24,10 +28,12 @@ internal sealed class ChangeSort(Func<Stream> createFile, long memoryBytes) : ID
     {
         _recent.Add(change);
         if ((_recentBytes += ChangeBytes + change.Message.Length) < memoryBytes) return;
-        var (first, level) = (_runs.Count, 0);
+        // Spill the buffer, and merge it with every level that is full, like a carry in addition.
+        var first = _runs.Count;
+        var level = 0;
         for (; first >= MaxMerged && _runs[first - MaxMerged].Level == level; level++) first -= MaxMerged;
-
-        var (merged, writer) = (_runs[first..], new BinaryWriter(createFile()));
+        var merged = _runs[first..];
+        var writer = new BinaryWriter(createFile());
         _runs.Add((writer.BaseStream, level));
         foreach (var next in Merge(merged))
         {

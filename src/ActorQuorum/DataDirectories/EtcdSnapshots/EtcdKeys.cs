@@ -7,8 +7,9 @@ using ActorQuorum.StateMachine.Runs;
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 
 /// <summary>
-/// Builds a key index from etcd's bucket <c>key</c>, which has one entry for each change, ordered by revision. The history after the
-/// compaction must be complete and consistent, so that a watch cannot miss a change.
+/// Builds this store's key index from the bucket <c>key</c> of an etcd snapshot, for <see cref="EtcdSnapshotReader"/>. That bucket has one
+/// entry for each change, ordered by revision. The history after the compaction revision is checked to be complete and consistent, so that
+/// a watch cannot miss a change.
 /// </summary>
 /// <param name="file">The database.</param>
 /// <param name="values">Reads the large values later.</param>
@@ -16,7 +17,9 @@ namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 /// <param name="options">The parts to keep in memory.</param>
 internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted, EtcdReadOptions options)
 {
-    /// <summary>The limit for revisions, indexes and terms. It leaves room for a skip below 2^53.</summary>
+    /// <summary>
+    /// The limit for imported revisions, indexes and terms. It keeps them below 2^53 even after a later restore has skipped ahead.
+    /// </summary>
     public const long MaxNumber = 1L << 52;
 
     private const int RevisionBytes = 17;
@@ -34,7 +37,9 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
     /// <summary>The number of live keys whose lease does not exist. They lose the lease, because etcd never deletes them either.</summary>
     public int OrphanCount { get; private set; }
 
-    /// <summary>Reads a revision: the main number (8 bytes, big-endian), an underscore, and the number of the change (8).</summary>
+    /// <summary>
+    /// Parses etcd's revision key: the main revision (8 bytes, big-endian), an underscore, and the sub-revision (8 bytes).
+    /// </summary>
     public static (long Main, long Sub) ReadRevision(BoltFile file, ReadOnlySpan<byte> bytes) =>
         bytes.Length == RevisionBytes && bytes[8] == '_'
         && (BinaryPrimitives.ReadInt64BigEndian(bytes), BinaryPrimitives.ReadInt64BigEndian(bytes[9..]))
@@ -75,7 +80,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
         if (options.FindExceededQuota(_sizes.TotalBytes, _sizes.DiskBytes) is { } problem) throw file.Refused(problem);
     }
 
-    /// <param name="leases">The time to live and the remaining milliseconds of each lease, by its id.</param>
+    /// <param name="leases">The TTL and the remaining milliseconds of each lease, by its ID.</param>
     public KeyIndex Build(IReadOnlyDictionary<long, (long TtlSeconds, long Remaining)> leases)
     {
         var builder = new KeyIndexBuilder(_sizes.MinDiskBytes);

@@ -2,7 +2,10 @@ using ActorQuorum.Configuration;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 
-/// <summary>How a snapshot of etcd is checked, and how much of it is loaded. Reading stops as soon as a quota is exceeded.</summary>
+/// <summary>
+/// Options for <see cref="EtcdSnapshotReader"/>: how an etcd snapshot is verified, and how much of it is loaded. Reading stops as soon as a
+/// quota is exceeded.
+/// </summary>
 /// <param name="QuotaBytes">The limit for the state in memory.</param>
 internal sealed record EtcdReadOptions(long QuotaBytes)
 {
@@ -18,16 +21,16 @@ internal sealed record EtcdReadOptions(long QuotaBytes)
     /// <summary>If false, the state is compacted at its current revision.</summary>
     public bool KeepsHistory { get; init; } = true;
 
-    /// <summary>If false, all values are empty. That is enough to check and to count.</summary>
+    /// <summary>If false, values are loaded as empty, which is enough to verify the file and count its keys.</summary>
     public bool KeepsValues { get; init; } = true;
 
-    /// <summary>Returns the limits of the node that will open the restored directory. Only a node with a disk does that.</summary>
+    /// <summary>Returns the limits of the node that will open the restored data directory, which is always a node with a disk.</summary>
     public static EtcdReadOptions For(StorageOptions storage) => new(storage.GetQuotaBytes(StorageKind.Disk))
     {
         DiskQuotaBytes = storage.DiskQuotaBytes ?? long.MaxValue, InlineBytes = storage.InlineBytes,
     };
 
-    /// <summary>Returns why a state of this size is refused, or null if it fits.</summary>
+    /// <summary>Returns why a state of this size is rejected, or null if it fits.</summary>
     public string? FindExceededQuota(long memoryBytes, long diskBytes)
     {
         if (memoryBytes <= QuotaBytes && memoryBytes + diskBytes <= DiskQuotaBytes) return null;

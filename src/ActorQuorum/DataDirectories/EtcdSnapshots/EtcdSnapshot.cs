@@ -2,7 +2,10 @@ using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 
-/// <summary>The verified content of a snapshot of etcd. The same file and options always give the same content.</summary>
+/// <summary>
+/// The verified content of an etcd snapshot, as <see cref="EtcdSnapshotReader"/> returns it for an import. The same file and options always
+/// give the same content, so that all members of the new cluster start with the same state.
+/// </summary>
 /// <param name="Store">The keys, leases, users and roles.</param>
 /// <param name="Index">The last entry that etcd had applied; at least 1.</param>
 /// <param name="Term">The term of that entry, or 1 before etcd 3.5.</param>

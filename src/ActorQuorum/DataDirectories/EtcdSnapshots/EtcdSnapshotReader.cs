@@ -13,7 +13,11 @@ using Google.Protobuf;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 
-/// <summary>Reads a snapshot of etcd: a bbolt database, followed by its hash (docs/internals/formats.md, "A snapshot of etcd").</summary>
+/// <summary>
+/// Imports an etcd snapshot (a bbolt database followed by its SHA-256 hash), as <c>aq snapshot restore</c> does to migrate from etcd. It
+/// verifies the hash, and converts the keys, leases, users and roles to a <see cref="KeyValueStore"/> (docs/internals/formats.md, "A
+/// snapshot of etcd").
+/// </summary>
 internal sealed class EtcdSnapshotReader
 {
     private const int SectorBytes = 512;
@@ -35,8 +39,8 @@ internal sealed class EtcdSnapshotReader
     private EtcdSnapshotReader(BoltFile file, EtcdReadOptions options, List<string> warnings) =>
         (_file, _options, _warnings) = (file, options, warnings);
 
-    /// <summary>Large values stay in the file, so it must stay open while the result is used.</summary>
-    /// <exception cref="SnapshotDamagedException">The file is truncated or damaged.</exception>
+    /// <summary>Reads a snapshot. Large values stay in the file, so the file must stay open while the result is used.</summary>
+    /// <exception cref="SnapshotDamagedException">The file is truncated or corrupt.</exception>
     /// <exception cref="SnapshotRefusedException">The file has no hash, exceeds a limit, or has an unknown version.</exception>
     public static EtcdSnapshot Read(IFile file, string path, EtcdReadOptions options)
     {
@@ -106,7 +110,8 @@ internal sealed class EtcdSnapshotReader
             _file.Read("alarm", (key, _) => _hasCorruptAlarm |= AlarmMember.Parser.ParseFrom(key).Alarm == AlarmType.Corrupt);
         _file.Read("lease", ReadLease);
 
-        // All members must derive the same key. A token's signature also covers the user's salted hash, so the key alone cannot forge one.
+        // Derive the token signing key from the file's hash, because all members need the same key. A token's signature also covers the
+        // user's salted password hash, so this key alone cannot forge a token.
         var users = new EtcdUsers(_file, _options.QuotaBytes);
         var auth = users.Read(HMACSHA256.HashData(hash, "token key"u8));
         var keys = new EtcdKeys(_file, values, _compacted, _options);

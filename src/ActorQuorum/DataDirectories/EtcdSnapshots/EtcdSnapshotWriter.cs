@@ -10,8 +10,9 @@ using Google.Protobuf;
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 
 /// <summary>
-/// Writes a state as a snapshot that etcd 3.4 to 3.6 can restore. It has no storage version and no members, because the restore adds them.
-/// Whatever etcd cannot hold gets a warning.
+/// Exports a store as a snapshot that etcd 3.4 to 3.6 can restore, for migrating to etcd. It writes the users, roles, leases and key
+/// history as buckets of a bbolt database, and returns a warning for anything that etcd cannot represent. The file has no storage version
+/// and no members, because etcd's restore adds them.
 /// </summary>
 /// <param name="view">The state.</param>
 /// <param name="passwords">New passwords, by user.</param>
@@ -28,7 +29,10 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
 
     private readonly List<string> _warnings = [];
 
-    /// <summary>etcd has one compacted revision and no gaps, and a journal's keys skip versions.</summary>
+    /// <summary>
+    /// The compaction revision of the export. It is raised past skipped revisions and the history of Akka.Persistence journals (whose keys
+    /// skip versions), because etcd has a single compaction revision and allows no gaps.
+    /// </summary>
     private long Compacted => Math.Max(
         Math.Max(view.Horizon.Highest, view.Index.Journals.LastChange), view.Gaps.All is [.., var gap] ? gap.After : 0);
 
@@ -39,7 +43,8 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
         var bolt = new BoltBuilder(output);
         AddUsers(bolt);
 
-        // Without its lease checkpoints, etcd never clears a remaining time, and each renewal would extend the lease only by that.
+        // Export only the TTL. Without lease checkpointing, etcd never clears a stored remaining time, and each renewal would extend the
+        // lease only by that time.
         AddSorted(bolt, "lease", view.Keys.Leases.All.Select(lease =>
             new BoltEntry(Number(lease.Id), new EtcdLease { Id = lease.Id, TtlSeconds = lease.TtlSeconds }.ToByteArray())));
         string[] marks = Compacted > 0 ? ["finishedCompactRev", "scheduledCompactRev"] : [];
@@ -96,11 +101,13 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
         CreateRevision = version.CreateRevision, ModRevision = version.ModRevision, Version = version.Version,
     };
 
-    /// <summary>Returns the size of the largest change.</summary>
+    /// <summary>Adds all uncompacted changes to the sorter, and returns the size of the largest.</summary>
     private int SortChanges(ChangeSort sort)
     {
-        // The index lists a key's changes within one revision newest first.
-        var (readable, same, largestBytes) = (new ReadableVersions(new(Compacted)), new Stack<KeyVersion>(), 0);
+        // The index lists a key's changes within one revision newest first, so a stack reverses them.
+        var readable = new ReadableVersions(new(Compacted));
+        var same = new Stack<KeyVersion>();
+        var largestBytes = 0;
         foreach (var version in view.Keys.Versions().Where(readable.Accept))
         {
             if (readable.IsNewKey || version.ModRevision != same.Peek().ModRevision) AddSame();

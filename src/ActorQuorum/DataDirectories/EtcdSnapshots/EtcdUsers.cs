@@ -9,7 +9,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 
-/// <summary>Reads etcd's users and roles. Nobody gets a permission or a login that etcd would have denied.</summary>
+/// <summary>
+/// Converts the users and roles in an etcd snapshot to an <see cref="AuthState"/>, for <see cref="EtcdSnapshotReader"/>. It never grants a
+/// permission or a login that etcd would have denied.
+/// </summary>
 internal sealed class EtcdUsers(BoltFile file, long quotaBytes)
 {
     private const int EntryOverheadBytes = 250;
@@ -18,7 +21,7 @@ internal sealed class EtcdUsers(BoltFile file, long quotaBytes)
     private readonly StoredAuth _auth = new() { Revision = 1 };
     private long _sizeBytes;
 
-    /// <summary>The number of users whose stored password is no bcrypt hash. They cannot log in to etcd either.</summary>
+    /// <summary>The number of users whose stored password is not a bcrypt hash. They cannot log in to etcd either.</summary>
     public int UnusablePasswordCount { get; private set; }
 
     /// <summary>The number of permissions that were left out, because they have an empty range or an unknown kind.</summary>
@@ -35,7 +38,7 @@ internal sealed class EtcdUsers(BoltFile file, long quotaBytes)
         return AuthState.From(_auth);
     }
 
-    /// <remarks>An unknown setting is refused, because a damaged name would otherwise switch authentication off.</remarks>
+    /// <remarks>An unknown setting is rejected, because a corrupt name would otherwise turn authentication off.</remarks>
     private void ReadSetting(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (key.SequenceEqual("authEnabled"u8) && value is [0 or 1])

@@ -4,8 +4,9 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories.Live;
 
 /// <summary>
-/// When the periodic checks last ran. It is saved in the data directory, so that a node that restarts often still runs them. Any thread
-/// can use it.
+/// Remembers when the two periodic integrity checks last ran: the checksum scan of the value files, and the comparison of state hashes
+/// between members. The times are saved in a hint file, so that a node that restarts more often than <c>storage.check-interval</c> still
+/// runs the checks. This class is thread-safe.
 /// </summary>
 /// <param name="files">The disk.</param>
 /// <param name="root">The data directory, or null if nothing is saved.</param>
@@ -13,7 +14,7 @@ internal sealed class CheckTimes(IFileSystem files, string? root)
 {
     private const string Name = "checked";
 
-    /// <summary>A longer key is cut, which only makes the check repeat some values.</summary>
+    /// <summary>A longer resume key is truncated, which only makes the scan repeat some values.</summary>
     private const int MaxKeyBytes = 1024;
 
     private static readonly TimeSpan s_longAgo = TimeSpan.FromDays(36_500);
@@ -22,7 +23,7 @@ internal sealed class CheckTimes(IFileSystem files, string? root)
     private Saved _current = Parse(root is null ? null : HintFile.Read(files, Path.Combine(root, Name)));
     private Saved? _saved;
 
-    /// <summary>The key at which an interrupted check of the values continues.</summary>
+    /// <summary>The key at which an interrupted scan of the values resumes.</summary>
     public byte[] NextKey => Convert.FromHexString(Volatile.Read(ref _current).NextKey);
 
     public TimeSpan GetValuesAge(DateTimeOffset now) => GetAge(Begin(now).Values, now);
@@ -45,20 +46,25 @@ internal sealed class CheckTimes(IFileSystem files, string? root)
         if (HintFile.TryWrite(files, Path.Combine(root, Name), text, isDurable: false)) _saved = current;
     }
 
-    /// <summary>A time in the future means that the clock was wrong, so the check is due.</summary>
+    /// <summary>
+    /// Returns the time since a check. A time in the future means that the clock was wrong, so the check is treated as overdue.
+    /// </summary>
     private static TimeSpan GetAge(long? then, DateTimeOffset now) =>
         now.ToUnixTimeMilliseconds() - then!.Value is var age and >= 0 && age < s_longAgo.TotalMilliseconds
             ? TimeSpan.FromMilliseconds(age)
             : s_longAgo;
 
-    /// <summary>If a power loss has damaged the file, both checks are due.</summary>
-    private static Saved Parse(string? text) =>
-        text is null ? new(null, null, "")
-        : text.TrimEnd('\n').Split(' ') is [var first, var second, var key] && key.Length % 2 == 0 && key.All(char.IsAsciiHexDigit)
-            && long.TryParse(first, out var values) && long.TryParse(second, out var state) ? new(values, state, key)
-        : new(0, 0, "");
+    /// <summary>Parses the file. If a power loss has corrupted it, both checks are due.</summary>
+    private static Saved Parse(string? text)
+    {
+        if (text is null) return new(null, null, "");
+        return text.TrimEnd('\n').Split(' ') is [var first, var second, var key] && key.Length % 2 == 0 && key.All(char.IsAsciiHexDigit)
+            && long.TryParse(first, out var values) && long.TryParse(second, out var state)
+                ? new(values, state, key)
+                : new(0, 0, "");
+    }
 
-    /// <summary>Without a file, the intervals begin now.</summary>
+    /// <summary>Returns the times, after setting any missing one to the current time.</summary>
     private Saved Begin(DateTimeOffset now) => Change(saved =>
         saved with { Values = saved.Values ?? now.ToUnixTimeMilliseconds(), State = saved.State ?? now.ToUnixTimeMilliseconds() });
 

@@ -3,9 +3,13 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories.Live;
 
 /// <summary>
-/// The file that keeps a cluster which was founded by accident from starting again, even while the real one is out of reach. It names
-/// the incarnation, so <c>aq reset</c> and <c>aq solo</c> end its effect.
+/// The marker file <c>other-cluster</c>, which a node writes when it discovers that it has bootstrapped a new cluster by accident while its
+/// real cluster still counts it as a member.
 /// </summary>
+/// <remarks>
+/// The marker keeps the node from starting again, even if the real cluster is unreachable then. It contains the directory's incarnation
+/// (ID), so it no longer applies after <c>aq reset</c> or <c>aq solo</c>, which assign a new one.
+/// </remarks>
 internal sealed class ClaimNote(IFileSystem files, DataDirectory directory)
 {
     public const string JoinAdvice =
@@ -14,7 +18,7 @@ internal sealed class ClaimNote(IFileSystem files, DataDirectory directory)
     private readonly string _path = Path.Combine(directory.Root, "other-cluster");
     private readonly string _firstLine = $"{directory.Incarnation:x16}\n";
 
-    /// <summary>Returns the error with which the node stops.</summary>
+    /// <summary>Writes the marker, and returns the error with which the node stops.</summary>
     public DataDirectoryException Write(string text)
     {
         HintFile.TryWrite(files, _path, $"{_firstLine}{text}\n", isDurable: true);

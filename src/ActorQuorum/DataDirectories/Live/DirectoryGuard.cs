@@ -4,7 +4,11 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories.Live;
 
-/// <summary>Checks that the lock, the identity and the log of a running node are still in its data directory.</summary>
+/// <summary>
+/// Checks that the lock file, the identity files and the log segments of a running node have not been deleted or replaced. Open file
+/// handles would hide such a loss, and the node would keep acknowledging writes that a restart cannot recover. <see cref="FileWatch"/>
+/// calls it once a second.
+/// </summary>
 internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory, WriteAheadLog log)
 {
     /// <summary>One check opens at most this many older segments. The next one continues with the others.</summary>
@@ -17,8 +21,11 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
     private Exception? _explained;
     private int _nextSegment;
 
-    /// <summary>Runs on the thread that deletes segments. Writes lost identity files again, and returns their paths.</summary>
-    /// <exception cref="FileLostException">The node must stop.</exception>
+    /// <summary>
+    /// Checks the files, rewrites any lost identity or join file, and returns the rewritten paths. It runs on the thread that deletes
+    /// segments.
+    /// </summary>
+    /// <exception cref="FileLostException">The lock or a log segment is lost, so the node must stop.</exception>
     public List<string> Check()
     {
         ThrowIfDetached();
@@ -26,7 +33,8 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         _segments.KeepOnly(closed.Select(segment => segment.Path));
         for (var i = 0; i < Math.Min(closed.Length, SegmentsPerCheck); i++)
         {
-            var (path, sizeBytes) = closed[_nextSegment = (_nextSegment + 1) % closed.Length];
+            _nextSegment = (_nextSegment + 1) % closed.Length;
+            var (path, sizeBytes) = closed[_nextSegment];
             if (_segments.FindChange(path, sizeBytes) is { } change) throw new FileLostException(path, change);
         }
 
@@ -45,7 +53,9 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         return rewritten;
     }
 
-    /// <summary>Deletes the segments and the earlier eras' files that other programs held. Returns those that they still hold.</summary>
+    /// <summary>
+    /// Retries deleting old segments and replaced data files that other processes had open. Returns those that still cannot be deleted.
+    /// </summary>
     public List<string> DeleteLeftovers()
     {
         var held = directory.Leftovers?.Retry() ?? [];
@@ -54,8 +64,8 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
     }
 
     /// <summary>
-    /// Returns the error with which the node stops. If lost files have caused the failure, it says so, and leaves a <see cref="LossNote"/>.
-    /// Any thread can call this.
+    /// Returns the error with which the node stops. If lost files caused the failure, the error says so, and a <see cref="LossNote"/> is
+    /// written for the next start. This method is thread-safe.
     /// </summary>
     public Exception Explain(Exception failure, bool isAlone)
     {
@@ -68,7 +78,10 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         directory.ThrowIfUnlocked();
     }
 
-    /// <summary>Other work can fail first, for example when it creates a file. After other failures, the disk may hang.</summary>
+    /// <summary>
+    /// Returns the file loss behind a failure, or null. Other work may notice the loss first, as a "not found" error. After any other error
+    /// the files are not checked, because the disk may hang.
+    /// </summary>
     private FileLostException? FindLoss(Exception failure)
     {
         const int NoSuchFile = 2;

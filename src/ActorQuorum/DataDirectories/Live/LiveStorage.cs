@@ -11,7 +11,18 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.DataDirectories.Live;
 
-/// <summary>A node's open storage: its identity, recovered state and log.</summary>
+/// <summary>
+/// The open storage of a running node: its identity, write-ahead log, snapshots and value files, and the Raft state recovered from them.
+/// </summary>
+/// <remarks>
+/// Opening it performs crash recovery:
+/// <list type="number">
+/// <item>Lock the data directory, and stop if a marker file forbids the start.</item>
+/// <item>Recover the log, and load the newest snapshot into the store.</item>
+/// <item>Reconcile the log with the snapshot, and delete unused files.</item>
+/// <item>Check that this build has every processor (user command handler) that the remaining entries need.</item>
+/// </list>
+/// </remarks>
 internal sealed class LiveStorage : IDisposable
 {
     private readonly DataDirectory? _directory;
@@ -26,13 +37,15 @@ internal sealed class LiveStorage : IDisposable
         _directory = directory;
     }
 
-    /// <summary>The configured cluster id, or the new id that <c>aq solo</c> assigned.</summary>
+    /// <summary>The configured cluster ID, or the new ID that a restore, <c>aq recover</c> or <c>aq solo</c> assigned.</summary>
     public ulong ClusterId { get; }
 
     /// <summary>The <see cref="DataDirectory.Incarnation"/>. In-memory storage gets a new value each time it is opened.</summary>
     public ulong Incarnation { get; }
 
-    /// <summary>The recovered state. The commands of a long log are not loaded: <see cref="ReadEntries"/> returns them.</summary>
+    /// <summary>
+    /// The recovered Raft state. In a long log, not all payloads are loaded, so read them with <see cref="ReadEntries"/>.
+    /// </summary>
     public DurableState Durable { get; private set; }
 
     /// <summary>The last index of the log at the start.</summary>
@@ -44,7 +57,7 @@ internal sealed class LiveStorage : IDisposable
     /// <inheritdoc cref="IdentityFile.IsRebuilt"/>
     public bool IsRebuilt => _directory is { Identity.IsRebuilt: true };
 
-    /// <summary>Null for an in-memory node.</summary>
+    /// <summary>The marker that blocks a cluster which was bootstrapped by accident. Null for an in-memory node.</summary>
     public ClaimNote? Claim { get; private init; }
 
     public ILogStore Log { get; }
@@ -52,18 +65,20 @@ internal sealed class LiveStorage : IDisposable
     /// <summary>The snapshot files. Null for an in-memory node, which takes a snapshot only when a follower needs one.</summary>
     public SnapshotFiles? Snapshots { get; private init; }
 
-    /// <summary>Null for an in-memory node.</summary>
+    /// <summary>The files that hold large values. Null for an in-memory node.</summary>
     public ValueStore? Values { get; private init; }
 
-    /// <summary>Null for an in-memory node.</summary>
+    /// <summary>Detects the loss of files while the node runs. Null for an in-memory node.</summary>
     public DirectoryGuard? Guard { get; private init; }
 
     public CheckTimes Checks { get; set; } = new(new MemoryFiles(), null);
 
-    /// <summary>The commands in the recovered log that refuse an earlier entry.</summary>
+    /// <summary>
+    /// The discard commands (<c>aq give-up</c>) in the recovered log, each of which can reject an earlier entry that needs a lost value.
+    /// </summary>
     public ImmutableArray<LoggedGiveUp> GiveUps { get; private set; } = [];
 
-    /// <summary>The last command of a processor that the recovered log holds without its outcome, or zero.</summary>
+    /// <summary>The index of the last processor command that the recovered log holds without its result, or zero.</summary>
     public long LastProcessIndex { get; private init; }
 
     /// <summary>Recovery messages for the node to log.</summary>
@@ -78,7 +93,7 @@ internal sealed class LiveStorage : IDisposable
     /// <exception cref="DataDirectoryException">
     /// The directory is locked, is incomplete or belongs to another node, or its log needs processors that this build lacks.
     /// </exception>
-    /// <exception cref="StorageDamagedException">Bytes that were already flushed are damaged.</exception>
+    /// <exception cref="StorageDamagedException">Bytes that were already flushed are corrupt.</exception>
     public static LiveStorage Open(
         IFileSystem files, NodeOptions options, ClusterIdentity identity, Func<ulong> newIncarnation, KeyValueStore machine,
         bool isReplaced = false, OpeningProgress? progress = null)
@@ -156,13 +171,16 @@ internal sealed class LiveStorage : IDisposable
     /// <summary>Returns the recovered entries after an index, with their commands.</summary>
     public IEnumerable<Entry> ReadEntries(long after) => StoredLog.Load(Log, Durable.Entries.SkipWhile(entry => entry.Index <= after));
 
-    /// <summary>Returns the entries after the snapshot, up to the last that changes users, needs a processor or gives up values.</summary>
+    /// <summary>
+    /// Returns the entries after the snapshot, up to the last one that startup must inspect: one that changes users, needs a processor or
+    /// discards values.
+    /// </summary>
     public IEnumerable<Entry> ReadNotableEntries() =>
         LastNotableIndex > Durable.Snapshot.Index
             ? ReadEntries(Durable.Snapshot.Index).TakeWhile(entry => entry.Index <= LastNotableIndex)
             : [];
 
-    /// <summary>Frees the recovered commands once the core has taken them over.</summary>
+    /// <summary>Releases the recovered commands once the Raft core has taken them over.</summary>
     public void ForgetCommands() =>
         Durable = Durable with { Entries = [.. Durable.Entries.Where(entry => entry.Kind != EntryKind.Command)] };
 
@@ -178,7 +196,10 @@ internal sealed class LiveStorage : IDisposable
             + "If the other members have a quorum and no longer have the processor, reset this node so that it copies their state.");
     }
 
-    /// <summary>Reports that an earlier process has lost its files, unless this directory is an older copy of them.</summary>
+    /// <summary>
+    /// Processes the markers of an earlier process that lost its files. Throws if this directory is an outdated copy of those files, and
+    /// otherwise deletes the markers and adds them to <see cref="Notes"/>.
+    /// </summary>
     private void TakeNotes(IFileSystem files, DataDirectory directory, List<LossNote> losses)
     {
         try
@@ -198,8 +219,8 @@ internal sealed class LiveStorage : IDisposable
     }
 
     /// <summary>
-    /// A restored cluster takes its members from storage, but its seed has none. The founders are then the configured members, whose
-    /// names the identity file has already confirmed.
+    /// Fills in the membership of a cluster restored from a backup, whose seed snapshot has none. The initial members are the configured
+    /// ones, whose names the identity file has already confirmed.
     /// </summary>
     private void NameFounders(ClusterIdentity configured)
     {

@@ -6,10 +6,11 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories.Live;
 
 /// <summary>
-/// The file in which a node that has lost its files tells its next start what happened (docs/internals/storage.md, "Files that go away").
+/// A marker file that a node writes when its files are deleted while it runs. It records how far the lost log went, so that the next start
+/// neither bootstraps an empty cluster nor uses an outdated copy of the files (docs/internals/storage.md, "Files that disappear").
 /// </summary>
-/// <param name="Path">The file: in the data directory, or next to it if the directory is gone.</param>
-/// <param name="Incarnation">The lost directory.</param>
+/// <param name="Path">The marker's path: in the data directory, or next to it if the directory no longer exists.</param>
+/// <param name="Incarnation">The ID of the lost directory.</param>
 /// <param name="Term">The last term in its log.</param>
 /// <param name="Vote">The vote in that term.</param>
 /// <param name="LastIndex">The last entry in its log.</param>
@@ -18,19 +19,23 @@ internal sealed record LossNote(string Path, ulong Incarnation, long Term, ulong
 {
     private const string Name = "files-lost";
 
-    /// <summary>A missing directory is not created, because the operator may want to move the original back.</summary>
+    /// <summary>
+    /// Returns the marker's path. A missing directory is not recreated, because the operator may want to move the original back.
+    /// </summary>
     public static string GetPath(string root, bool hasDirectory) => hasDirectory
         ? System.IO.Path.Combine(root, Name)
         : $"{System.IO.Path.TrimEndingDirectorySeparator(root)}.{Name}";
 
-    /// <summary>Returns the notes for a data directory.</summary>
+    /// <summary>Returns the markers in and next to a data directory.</summary>
     public static List<LossNote> Read(IFileSystem files, string root) =>
         [.. new[] { GetPath(root, true), GetPath(root, false) }.Select(path => Parse(path, HintFile.Read(files, path))).OfType<LossNote>()];
 
     public bool TryWrite(IFileSystem files) => HintFile.TryWrite(
         files, Path, string.Create(CultureInfo.InvariantCulture, $"{Text}\n{Incarnation} {Term} {Vote} {LastIndex}\n"), isDurable: true);
 
-    /// <summary>Keeps a node from founding a new cluster in the place of its lost one. Other nodes get the data from a leader.</summary>
+    /// <summary>
+    /// Throws if a single configured member would bootstrap a new cluster in place of its lost one. Other nodes get the data from a leader.
+    /// </summary>
     public void ThrowIfFounding(IFileSystem files, string root, ClusterIdentity identity)
     {
         if (identity.IsJoining || identity.Members.Count > 1 || files.ListIfExists(root).Contains(IdentityFile.Name)) return;
@@ -40,7 +45,7 @@ internal sealed record LossNote(string Path, ulong Incarnation, long Term, ulong
             + $"To start an empty cluster, delete {Path}.");
     }
 
-    /// <summary>Keeps a node from using a copy of its directory that lacks a vote or entries which it has acknowledged.</summary>
+    /// <summary>Throws if the directory is a copy of the lost one that lacks a vote or entries which the node had acknowledged.</summary>
     public void ThrowIfForgotten(string root, ulong incarnation, DurableState durable)
     {
         var (term, vote) = (durable.State.Term, durable.State.Vote.Value);
@@ -55,7 +60,7 @@ internal sealed record LossNote(string Path, ulong Incarnation, long Term, ulong
                     + "If they have lost their data too, keep this directory for `aq recover`."));
     }
 
-    /// <summary>A note that was only partly written still counts, because the loss has happened.</summary>
+    /// <summary>Parses a marker. One that was only partly written still counts, because the loss has happened.</summary>
     private static LossNote? Parse(string path, string? content)
     {
         if (content is null) return null;

@@ -5,8 +5,8 @@ using ActorQuorum.StateMachine.Processors;
 namespace ActorQuorum.DataDirectories.Live;
 
 /// <summary>
-/// Finds all processors that the log needs but this build does not have, before any entry is applied. It checks every entry after the
-/// newest snapshot, because a starting node does not know which ones are committed.
+/// Finds the processors (users' command handlers) that the log needs but this build has not registered, so that <see cref="LiveStorage"/>
+/// can fail at startup. It checks every entry after the newest snapshot, because a starting node does not know which entries are committed.
 /// </summary>
 internal static class MissingProcessors
 {

@@ -4,8 +4,8 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories.Live;
 
 /// <summary>
-/// Looks for data directories around one that is about to be created. After a mistake in the path, the node would start empty, which
-/// looks like a loss of all data.
+/// Catches a mistyped <c>node.data-dir</c> at startup, by looking for existing data directories above, below and next to the configured
+/// path. Otherwise the node would start empty, which looks like a total data loss.
 /// </summary>
 internal static class NearbyDirectories
 {
@@ -27,11 +27,12 @@ internal static class NearbyDirectories
                 : null;
         }
 
-        // A damaged identity file has its own error.
+        // A corrupt identity file is reported when the directory is opened.
         if (List(files.List, path).Contains(IdentityFile.Name)) return null;
         for (var outer = Path.GetDirectoryName(path); outer is not null; outer = Path.GetDirectoryName(outer))
         {
-            // With -n, members that share a file can have their directories inside that of the file's own node.
+            // Nesting is allowed within the same cluster: with -n, members that share a configuration file can have their directories
+            // inside that of the node which the file names.
             if (Find(files, outer) is { } owner
                 && (owner.MemberName == name || (clusterId != owner.ClusterId && clusterId != owner.ConfiguredClusterId)))
                 throw Mistake(name, path, $"is inside {outer}", outer, owner);
@@ -61,7 +62,7 @@ internal static class NearbyDirectories
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Other programs have files with this name too.
+            // The file is not ours: other applications also have files named "identity".
             return null;
         }
     }

@@ -3,7 +3,10 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.DataDirectories.Live;
 
-/// <summary>How far a node has come in opening its data directory. Any thread can ask.</summary>
+/// <summary>
+/// Tracks how far a starting node has got in loading its log and snapshot, so that it can report its progress during a long start. This
+/// class is thread-safe.
+/// </summary>
 internal sealed class OpeningProgress(string node)
 {
     private readonly Lock _gate = new();

@@ -4,14 +4,14 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories.Live;
 
 /// <summary>
-/// Determines a node's identity. A joining node gets it from the cluster, a node that joined earlier reads it from its data directory,
-/// and a founder derives it from the configuration.
+/// Determines the cluster ID and member ID of a starting node. A joining node gets them from the cluster, a node that joined earlier reads
+/// them from its data directory, and an initial member derives them from the configuration.
 /// </summary>
 internal static class OwnIdentity
 {
     /// <summary>Returns the node's identity. For a joining node, the identity is also stored on disk.</summary>
     /// <exception cref="DataDirectoryException">The data directory of a joining node belongs to another cluster or member.</exception>
-    /// <exception cref="StorageDamagedException">The join file is damaged.</exception>
+    /// <exception cref="StorageDamagedException">The join file is corrupt.</exception>
     public static ClusterIdentity Find(IFileSystem files, NodeOptions options)
     {
         if (options.Storage == StorageKind.Memory) return ClusterIdentity.Create(options);

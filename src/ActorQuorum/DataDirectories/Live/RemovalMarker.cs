@@ -3,9 +3,12 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories.Live;
 
 /// <summary>
-/// The file that records a removal which the member's own log lacks. Its name contains the incarnation, so <c>aq reset</c>, <c>aq solo</c>
-/// and <c>aq recover</c> end its effect. It is empty, so that it fits on a full disk.
+/// A marker file that records that this member was removed from its cluster, for the case that its own log does not contain the removal.
 /// </summary>
+/// <remarks>
+/// The file's name contains the directory's incarnation (ID), so it no longer applies after <c>aq reset</c>, <c>aq solo</c> or <c>aq
+/// recover</c>, which assign a new one. It is empty, so that it can be created on a full disk.
+/// </remarks>
 internal sealed class RemovalMarker(IFileSystem files, string root, ulong incarnation)
 {
     private readonly string _path = Path.Combine(root, $"removed-{incarnation:x16}");
@@ -22,7 +25,8 @@ internal sealed class RemovalMarker(IFileSystem files, string root, ulong incarn
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The first leader after the next start ends the file's effect again.
+            // Ignore the error. If an outdated marker remains, it is overridden again when the node hears from a leader after its next
+            // start.
         }
     }
 }

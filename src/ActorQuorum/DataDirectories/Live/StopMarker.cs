@@ -3,9 +3,13 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories.Live;
 
 /// <summary>
-/// The file that keeps a member stopped until an operator decides, however often a supervisor restarts it. The file's name contains the
-/// incarnation, so <c>aq reset</c> and <c>aq recover</c> end its effect, and an empty file on a full disk still counts.
+/// A marker file that keeps a member from starting until an operator intervenes, however often a supervisor restarts it. It protects data
+/// that may be the only copy of acknowledged writes.
 /// </summary>
+/// <remarks>
+/// The file's name contains the directory's incarnation (ID), so it no longer applies after <c>aq reset</c> or <c>aq recover</c>, which
+/// assign a new one. It also works if a full disk has left it empty.
+/// </remarks>
 internal sealed class StopMarker(IFileSystem files, string root, ulong incarnation)
 {
     private readonly string _name = $"stopped-{incarnation:x16}";

@@ -7,8 +7,8 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories.Live;
 
 /// <summary>
-/// Handles a data directory that is still empty: it was reset, or its founder is still waiting for the others. In that state, the node
-/// can join a different cluster. Once the directory contains data, the node can no longer switch clusters.
+/// Lets a node join a different cluster with a data directory that exists but holds no data yet: either it was reset, or the node is an
+/// initial member that is still waiting for the others. Once the directory contains data, the node can no longer switch clusters.
 /// </summary>
 internal static class UnusedDirectory
 {

@@ -9,8 +9,9 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.DataDirectories.Offline;
 
 /// <summary>
-/// A verified snapshot that an operator has named: a backup, or a node's own snapshot with its value files. Only the index is in memory,
-/// so values can be read only until this object is disposed.
+/// A snapshot file that an operator has passed to an <c>aq</c> command, verified and loaded into a store. It is either a self-contained
+/// backup, or a node's own snapshot together with its value files. Large values stay on disk, so they can be read only until this object is
+/// disposed.
 /// </summary>
 internal sealed class BackupFile : IDisposable
 {
@@ -28,13 +29,15 @@ internal sealed class BackupFile : IDisposable
     /// <summary>The directory of the value files. Null if the file contains all its values.</summary>
     public string? ValueDirectory { get; private set; }
 
-    /// <summary>Takes ownership of the file. Because it was copied from elsewhere, its hash is verified too.</summary>
-    /// <exception cref="SnapshotDamagedException">The file is damaged.</exception>
-    /// <exception cref="SnapshotRefusedException">The file refers to value files that are missing or damaged.</exception>
+    /// <summary>
+    /// Verifies and loads a file, and takes ownership of it. Its hash is checked too, because the file was copied from elsewhere.
+    /// </summary>
     /// <remarks>
-    /// The keys of a file above <paramref name="maxLoadedBytes"/> go to index files instead, if its feature level has them. They are
-    /// written to the store from <paramref name="openScratch"/>, after the file has been verified.
+    /// If the file is larger than <paramref name="maxLoadedBytes"/> and its feature level allows it, its keys are not loaded into memory.
+    /// After verification, they are written as SSTables to the temporary store that <paramref name="openScratch"/> returns.
     /// </remarks>
+    /// <exception cref="SnapshotDamagedException">The file is corrupt.</exception>
+    /// <exception cref="SnapshotRefusedException">The file refers to value files that are missing or corrupt.</exception>
     public static BackupFile Read(
         IFileSystem files, IFile file, string path, int inlineBytes, long maxLoadedBytes = long.MaxValue,
         Func<ValueStore>? openScratch = null)

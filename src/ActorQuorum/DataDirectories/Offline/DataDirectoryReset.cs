@@ -8,8 +8,9 @@ using ActorQuorum.StateMachine;
 namespace ActorQuorum.DataDirectories.Offline;
 
 /// <summary>
-/// Replaces the content of a data directory (docs/internals/storage.md, "Eras"). The new era's log and snapshot are written next to the old
-/// ones, and replacing the identity file switches to them atomically. A crash before that point leaves the old content intact.
+/// Atomically replaces the content of a data directory, for <c>aq reset</c>, <c>aq solo</c>, <c>aq recover</c> and restores. It writes a
+/// new <i>era</i> (generation of the log, snapshot and values) next to the old one, and then switches to it by replacing the identity file.
+/// A crash before the switch leaves the old content intact (docs/internals/storage.md, "Eras").
 /// </summary>
 internal static class DataDirectoryReset
 {

@@ -6,7 +6,10 @@ using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.DataDirectories.Offline;
 
-/// <summary>Writes the first snapshot of a new era. Its large values are in value files at once, so they never exist twice.</summary>
+/// <summary>
+/// Writes the first snapshot of a data directory whose content <see cref="DataDirectoryReset"/> is replacing (a new <i>era</i>). Large
+/// values go directly into the new era's value files, or the old files are hard-linked, so that the values do not need disk space twice.
+/// </summary>
 internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile identity)
 {
     private const int PieceBytes = 4 << 20;
@@ -15,12 +18,14 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
 
     /// <param name="machine">The state.</param>
     /// <param name="head">The header.</param>
-    /// <param name="inherited">The previous era's files, if the state refers to them. They are taken over unread, with any damage.</param>
+    /// <param name="inherited">
+    /// The previous era's files, if the state refers to them. They are reused without verification, including any corruption.
+    /// </param>
     /// <param name="fileBytes">The size of new value files.</param>
-    /// <param name="salvage">Replaces the index, if that is damaged.</param>
+    /// <param name="salvage">The readable keys that replace a corrupt index, or null.</param>
     public void Write(KeyValueStore machine, SnapshotHeader head, ValueFiles? inherited, long fileBytes, IndexSalvage? salvage = null)
     {
-        // Index files never change, so they are taken over together with the value files that they refer to.
+        // SSTables are immutable, so they are reused together with the value files that they refer to.
         inherited ??= machine.View.Index.Older.Files.FirstOrDefault()?.Store.Files;
         head = head with { HasReferences = inherited is not null || (machine.Level >= FeatureLevel.ValueFiles && HasLargeValues(machine)) };
         var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
@@ -48,7 +53,10 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
 
     private static bool HasLargeValues(KeyValueStore machine) => machine.View.Keys.Versions().Any(value => value.Reference is not null);
 
-    /// <summary>Both eras can use a linked file, because no file is changed after its node has stopped. A backup is copied.</summary>
+    /// <summary>
+    /// Hard-links the old files into the new era, which is safe because no file changes after its node has stopped. Files from outside the
+    /// data directory are copied.
+    /// </summary>
     private void Inherit(ValueFiles from, ValueFiles to, bool withIndex)
     {
         files.CreateDirectory(_valueDirectory);
@@ -61,7 +69,7 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
 
         files.FlushDirectory(_valueDirectory);
 
-        // A new file must not get the number of a value file, even of a missing one.
+        // Register the inherited value files, including missing ones, so that no new SSTable reuses their numbers.
         if (withIndex) return;
         foreach (var file in from.All) to.Open(ValueFiles.ToLocation(file.Number, 0), length: 0);
     }

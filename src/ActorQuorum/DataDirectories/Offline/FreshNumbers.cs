@@ -3,10 +3,14 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.DataDirectories.Offline;
 
 /// <summary>
-/// Chooses the revision and the term at which a new cluster continues (docs/reference/key-value-store.md, "Skipped revisions"). The data
-/// does not show which numbers were used after it was saved, perhaps by an earlier restore of the same backup. But the wall clock counts
-/// faster than any cluster, so the new numbers are the current time. If the clock cannot be right, they rise by a large amount instead.
+/// Chooses the revision and the Raft term at which a restored or recovered cluster continues, so that it never reuses numbers that clients
+/// have already seen, for example as fencing tokens.
 /// </summary>
+/// <remarks>
+/// The data does not show which numbers were used after it was saved, perhaps by an earlier restore of the same backup. But the wall clock
+/// advances faster than any cluster, so the revision jumps to the Unix time in microseconds, and the term to that in milliseconds. If the
+/// clock is implausible, both rise by a large fixed amount instead (docs/reference/key-value-store.md, "Skipped revisions").
+/// </remarks>
 /// <param name="now">The time on this machine.</param>
 /// <param name="savedAt">When the backup was saved, or null if the data comes from a data directory.</param>
 internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt = null)
@@ -18,7 +22,9 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
     private static readonly TimeSpan s_minFallback = TimeSpan.FromSeconds(1_000_000);
     private static readonly TimeSpan s_maxAge = TimeSpan.FromDays(365);
 
-    /// <summary>The skips without a clock. Members that are restored on different machines must choose the same numbers.</summary>
+    /// <summary>
+    /// Fixed increments that ignore the clock, for members that are restored on different machines and must choose the same numbers.
+    /// </summary>
     public static FreshNumbers WithoutClock => new(DateTimeOffset.UnixEpoch);
 
     /// <summary>The lowest numbers that a clock can give.</summary>
@@ -41,7 +47,8 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
     {
         if (!IsInRange(now)) return new(0, s_minFallback.Ticks / ticksPerUnit);
 
-        // With the age of the backup, a second restore skips further than the first, even if the numbers are ahead of the clock.
+        // Add the backup's age to the minimum increment, so that a second restore skips further than the first even if the numbers are
+        // ahead of the clock.
         var ageTicks = savedAt is { } saved ? Math.Clamp((now - saved).Ticks, 0, s_maxAge.Ticks) : 0;
         return new((now - DateTimeOffset.UnixEpoch).Ticks / ticksPerUnit, (s_minFallback.Ticks + ageTicks) / ticksPerUnit);
     }

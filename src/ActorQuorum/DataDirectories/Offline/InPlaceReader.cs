@@ -7,9 +7,13 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories.Offline;
 
 /// <summary>
-/// Reads a snapshot of format 1, but leaves its large values in the file. A value can span blocks, so its location has two parts: its
-/// offset, and the number of bytes that remain in that block.
+/// Lets offline commands load a self-contained snapshot (format 1) that may be larger than memory. Large values are skipped during the
+/// load, and read from the file on demand.
 /// </summary>
+/// <remarks>
+/// A value can span several checksummed blocks of the file, so its location encodes two numbers: its file offset, and the number of bytes
+/// that remain in its first block.
+/// </remarks>
 /// <param name="reader">The snapshot, of which only the header has been read.</param>
 /// <param name="file">The same file. It must stay open while values are read.</param>
 /// <param name="path">The path, for errors.</param>

@@ -8,10 +8,13 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.DataDirectories.Offline;
 
-/// <summary>The readable keys of a damaged index that no member can repair (docs/operate/corruption.md).</summary>
+/// <summary>
+/// Determines which keys can be rescued from a corrupt key index (an LSM tree) that no member can repair, and which key ranges are lost.
+/// <c>aq recover</c> uses it to build a new cluster from the readable keys (docs/operate/corruption.md).
+/// </summary>
 /// <remarks>
-/// A key is kept only if an ordinary lookup succeeds. That lookup fails if a damaged block may have a newer version, so an older version
-/// or a deleted key never comes back.
+/// A key is kept only if an ordinary lookup succeeds. That lookup fails if a corrupt block may hold a newer version, so an outdated version
+/// or a deleted key never reappears.
 /// </remarks>
 internal sealed class IndexSalvage
 {
@@ -40,19 +43,19 @@ internal sealed class IndexSalvage
     /// <summary>The ranges that contain all lost keys, in order. They can also contain keys that are kept.</summary>
     public List<KeyRange> LostRanges { get; }
 
-    /// <summary>The kept keys whose values are damaged.</summary>
+    /// <summary>The kept keys whose values are corrupt.</summary>
     public List<LostKey> LostValues { get; } = [];
 
     private IEnumerable<FileRun> Runs => _layers.All.OfType<FileRun>();
 
-    /// <summary>Reads all files of a snapshot's index. Returns null if they are intact.</summary>
+    /// <summary>Verifies all SSTables of a snapshot's index. Returns null if they are intact.</summary>
     public static IndexSalvage? Find(KeyIndexRoot index)
     {
         var damaged = index.Older.Files.Distinct().Where(file => file.Verify().Contains(null)).ToList();
         return damaged.Count == 0 ? null : new(index.Older, damaged);
     }
 
-    /// <summary>Returns words such as "after a and before b".</summary>
+    /// <summary>Describes a key range for the operator, such as "after a, before b".</summary>
     public static string Describe(KeyRange keys)
     {
         var start = keys.From switch
@@ -85,7 +88,9 @@ internal sealed class IndexSalvage
         static bool IsIn(FileSlice slice, byte[] key) => slice.Range.Contains(key);
     }
 
-    /// <summary>Returns the place of a kept value, or of its healed copy. Null if the value is in its row.</summary>
+    /// <summary>
+    /// Returns the location of a kept value, or of its repaired copy. Returns null if the value is stored inline in the index.
+    /// </summary>
     public ValueReference? Locate(KeyVersion version) => ValueMover.Locate(_layers.Files[0].Store, version);
 
     private static int Compare(byte[] left, byte[] right) => left.AsSpan().SequenceCompareTo(right);
@@ -122,7 +127,8 @@ internal sealed class IndexSalvage
         {
             foreach (var range in damaged) yield return range.Intersect(slice.Range);
 
-            // An unfinished merge can cut a file within a key. That key's head is then among the older versions.
+            // An unfinished merge can split a file between two versions of one key. The newest visible version of that key is then stored
+            // among the file's older versions, so check it separately.
             var first = slice.Range.From;
             if (!slice.IsWhole && !CanFindHead(slice, first)) yield return new(first, KeyRange.After(first));
         }

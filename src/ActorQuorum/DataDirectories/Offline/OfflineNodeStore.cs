@@ -12,10 +12,16 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.DataDirectories.Offline;
 
-/// <summary>The data directory of a stopped node, locked so that the node cannot start in the meantime.</summary>
+/// <summary>
+/// Implements the commands that work on the data directory of a stopped node: <c>aq reset</c> clears it, and <c>aq solo</c> and <c>aq
+/// recover</c> turn it into a new single-member cluster, like etcd's <c>--force-new-cluster</c>. The directory stays locked until this
+/// object is disposed, so the node cannot start in the meantime.
+/// </summary>
 internal sealed class OfflineNodeStore : IDisposable
 {
-    /// <summary>The entries that a new cluster appends: its configuration, its feature level and the skip of revisions.</summary>
+    /// <summary>
+    /// The number of entries that a new cluster appends: its configuration, its feature level and the command that skips revisions.
+    /// </summary>
     public const int FoundingEntries = 3;
 
     private readonly IFileSystem _files;
@@ -45,7 +51,7 @@ internal sealed class OfflineNodeStore : IDisposable
 
         EtcdDirectory.ThrowIfFound(files, options.DataDirectory, options.Name);
 
-        // If the node joined an existing cluster, that cluster assigned its ids. They are not in the configuration.
+        // If the node joined an existing cluster, that cluster assigned its IDs, so they are not in the configuration.
         ClusterJoin? joined = JoinFile.Read(files, options.DataDirectory);
         ClusterIdentity configured = ClusterIdentity.Create(options with { Join = joined });
         DataDirectory directory = DataDirectory.OpenStopped(files, options.DataDirectory);
@@ -84,14 +90,17 @@ internal sealed class OfflineNodeStore : IDisposable
     }
 
     /// <summary>
-    /// Turns the node into a cluster of one, with a new cluster id and a higher term, so that members of the old cluster ignore it. It
-    /// keeps all entries of its log, because a single node cannot know which ones were committed. Its revision and its term continue
-    /// at <see cref="FreshNumbers"/>.
+    /// Turns the node into a single-member cluster, with a new cluster ID and a higher term, so that members of the old cluster ignore it.
+    /// It keeps all entries of its log, because a single node cannot know which ones were committed. Its revision and its term jump ahead
+    /// (see <see cref="FreshNumbers"/>).
     /// </summary>
-    /// <remarks>Lost values stay lost, so that the log has the same effect as before. Its last entries give up the chosen ones.</remarks>
+    /// <remarks>
+    /// Lost values stay lost, so that the log has the same effect as before. Commands at the end of the new log discard the keys in
+    /// <paramref name="givenUp"/>.
+    /// </remarks>
     /// <returns>The new identity.</returns>
     /// <exception cref="DataDirectoryException">
-    /// The directory has no entries, or the disk has no room for a copy of the data. Nothing was changed.
+    /// The directory has no entries, or the disk has no space for a copy of the data. Nothing was changed.
     /// </exception>
     public IdentityFile MakeSolo(
         StoredState stored, Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now, IEnumerable<LostKey>? givenUp = null)
@@ -138,7 +147,7 @@ internal sealed class OfflineNodeStore : IDisposable
         _directory.Dispose();
     }
 
-    /// <summary>Writes a new era in which the node is a cluster of one. Its log ends with the commands that skip revisions.</summary>
+    /// <summary>Replaces the directory's content with that of a single-member cluster, whose log ends with the given commands.</summary>
     public static void MakeSoloDirectory(
         IFileSystem files, string root, IdentityFile identity, MemberInfo self, StoredState stored,
         long segmentSizeBytes, DateTimeOffset now, IEnumerable<ReadOnlyMemory<byte>> commands)
@@ -149,8 +158,8 @@ internal sealed class OfflineNodeStore : IDisposable
             new MemberContact(self.Name, self.PeerAddress, self.ClientAddress),
             stored.GetNewTerm(now));
 
-        // The skip is a command, because the revision is known only after the log is applied, which may need the program's processors.
-        // The only member runs this release, so it can raise the level without a leader.
+        // Skipping revisions must be a command, because the revision is known only after the log is applied, which may need the
+        // application's processors. The only member runs this release, so the feature level can be raised without a leader.
         (long index, long term) = (soloState.LastIndex, soloState.State.Term);
         commands = [.. commands];
         int level = commands.Select(CommandSet.Current.GetLevel).Append(CommandSet.Current.Levels[CommandKind.SkipRevisions]).Max();
@@ -160,6 +169,7 @@ internal sealed class OfflineNodeStore : IDisposable
         DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, soloState, now, stored.Source, stored.Salvage);
     }
 
+    /// <summary>The data from which a new cluster is created, read from a data directory or a backup.</summary>
     /// <param name="Snapshot">The state in the newest snapshot, or an empty store if there is no snapshot.</param>
     /// <param name="Durable">The log and the Raft hard state.</param>
     internal sealed record StoredState(KeyValueStore Snapshot, DurableState Durable)
@@ -179,15 +189,16 @@ internal sealed class OfflineNodeStore : IDisposable
         /// <summary>When the backup was saved. Null for the state of a data directory.</summary>
         public DateTimeOffset? SavedAt { get; init; }
 
-        /// <summary>The keys that a new cluster keeps. Null unless <see cref="CheckIndex"/> has found damage.</summary>
+        /// <summary>The keys that can be rescued. Null unless <see cref="CheckIndex"/> has found corruption.</summary>
         public IndexSalvage? Salvage { get; private init; }
 
-        /// <summary>Reads all index files. If one is damaged, it returns a state with a <see cref="Salvage"/>.</summary>
+        /// <summary>Verifies all SSTables. If one is corrupt, returns a state with a <see cref="Salvage"/>.</summary>
         public StoredState CheckIndex()
         {
             if (IndexSalvage.Find(Snapshot.View.Index) is not { } salvage) return this;
 
-            // A member that joins must get the new snapshot. Applying the older entries would give it other keys.
+            // Drop the entries that the snapshot covers, so that a joining member gets the new snapshot. Applying them would give it
+            // different keys.
             var durable = Durable with
             {
                 Base = new(Durable.Snapshot.Index, Durable.Snapshot.Term, IsReset: false),
@@ -196,8 +207,8 @@ internal sealed class OfflineNodeStore : IDisposable
             return this with { Durable = durable, Salvage = salvage };
         }
 
-        /// <summary>Reads all values of the snapshot, and returns the keys that have damaged ones.</summary>
-        /// <exception cref="ValueUnavailableException">The index is damaged, and the state has no salvage.</exception>
+        /// <summary>Reads all values of the snapshot, and returns the keys whose values are corrupt.</summary>
+        /// <exception cref="ValueUnavailableException">The index is corrupt, and the state has no <see cref="Salvage"/>.</exception>
         public List<LostKey> FindLostKeys()
         {
             if (Salvage is not null) return Salvage.LostValues;

@@ -9,12 +9,15 @@ using ActorQuorum.StateMachine;
 namespace ActorQuorum.DataDirectories.Offline;
 
 /// <summary>
-/// The snapshot and the log of a stopped node. Large values and most commands stay in their files until they are copied. Unlike
-/// <see cref="Live.LiveStorage"/>, it writes no value files, because the operator may only want to look.
+/// Opens the snapshot and the log of a stopped node for <see cref="OfflineNodeStore"/>. Large values and most commands stay in their files
+/// until they are copied. Unlike <see cref="Live.LiveStorage"/>, it writes no value files, because the operator may only be inspecting the
+/// directory.
 /// </summary>
 internal sealed class OfflineStorage : IDisposable
 {
-    /// <summary>A salvage looks up all keys in order, so it reads each block many times in a row.</summary>
+    /// <summary>
+    /// The size of the block cache. <see cref="IndexSalvage"/> looks up all keys in order, so it reads each block many times in a row.
+    /// </summary>
     private const int CacheBytes = 4 << 20;
 
     private readonly List<IDisposable> _open = [];
@@ -22,7 +25,7 @@ internal sealed class OfflineStorage : IDisposable
     private readonly WriteAheadLog _log;
     private readonly int _inlineBytes;
 
-    /// <exception cref="StorageDamagedException">Bytes that were already flushed are damaged.</exception>
+    /// <exception cref="StorageDamagedException">Bytes that were already flushed are corrupt.</exception>
     public OfflineStorage(IFileSystem files, DataDirectory directory, StorageOptions options)
     {
         var identity = directory.Identity;
@@ -46,7 +49,7 @@ internal sealed class OfflineStorage : IDisposable
     /// <summary>The state in the newest snapshot, or an empty store if there is no snapshot.</summary>
     public KeyValueStore Snapshot { get; } = new();
 
-    /// <summary>The commands of a long log are not loaded: <see cref="Load"/> returns them.</summary>
+    /// <summary>The recovered Raft state. In a long log, not all payloads are loaded, so read them with <see cref="Load"/>.</summary>
     public DurableState Durable { get; }
 
     /// <summary>The files that the snapshot refers to. Null if it contains all its values.</summary>

@@ -5,20 +5,24 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.DataDirectories.Offline;
 
-/// <summary>The change of the revision during a restore, like etcdutl's options of the same names.</summary>
+/// <summary>
+/// How a restore changes the store's revision: the equivalent of etcdutl's <c>--bump-revision</c> and <c>--mark-compacted</c>.
+/// </summary>
 /// <param name="Bump">The least amount by which the revision rises.</param>
 /// <param name="MarksCompacted">Whether the history is compacted at the new revision.</param>
 internal readonly record struct RevisionChange(long Bump, bool MarksCompacted)
 {
-    /// <summary>A recovery takes its revision from the clock. This limit is higher, and still keeps revisions below 2^53.</summary>
+    /// <summary>
+    /// The largest bump. It exceeds the clock-based revision that a recovery chooses, and still keeps revisions below 2^53.
+    /// </summary>
     public const long MaxBump = 4_000_000_000_000_000;
 
     /// <summary>Returns the commands that make this change to a store.</summary>
     /// <param name="revision">The revision of the store.</param>
-    /// <param name="skip">The skip that the restore makes in any case, or null.</param>
+    /// <param name="skip">The jump in revisions that the restore makes even without a bump, or null.</param>
     public IEnumerable<ReadOnlyMemory<byte>> ToCommands(long revision, NumberSkip? skip)
     {
-        // A gap has at least one revision, so the smallest skip is 2.
+        // A skip must leave at least one revision unused, so the smallest increment is 2.
         if (Bump > (skip?.ApplyTo(revision) ?? revision) - revision) skip = new(0, Math.Max(2, Bump));
         if (skip is not null) yield return SkipCommand.Encode(skip.Value);
         if (!MarksCompacted) yield break;

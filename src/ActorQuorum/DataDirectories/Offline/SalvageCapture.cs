@@ -7,12 +7,13 @@ using ActorQuorum.StateMachine.Runs;
 namespace ActorQuorum.DataDirectories.Offline;
 
 /// <summary>
-/// Writes the keys of an <see cref="IndexSalvage"/> to new index files, and then the list of those files. The state is compacted at its
-/// own revision, because a history without the lost keys would be wrong.
+/// Produces the snapshot of a store that <c>aq recover</c> has rescued from a corrupt index. It writes the readable keys of an
+/// <see cref="IndexSalvage"/> to new SSTables, and then lists those files in the snapshot. The state is compacted at its own revision,
+/// because a history without the lost keys would be wrong.
 /// </summary>
-/// <param name="head">The head of the damaged state.</param>
+/// <param name="head">The header of the corrupt state.</param>
 /// <param name="salvage">The keys.</param>
-/// <param name="store">Gets the files. It has the old value files under their old numbers.</param>
+/// <param name="store">Receives the new files. It must contain the old value files under their old numbers.</param>
 internal sealed class SalvageCapture(StateHead head, IndexSalvage salvage, ValueStore store) : IStateCapture
 {
     private readonly RunWriter _writer = new(store, new Horizon(head.Revision), RunSet.Empty) { Place = salvage.Locate };

@@ -19,9 +19,13 @@ using Google.Protobuf;
 namespace ActorQuorum.DataDirectories.Offline;
 
 /// <summary>
-/// Creates a data directory from a snapshot. The whole snapshot is verified before anything is written. Large values are then copied
-/// from the file into value files. Below feature level 5, they go into the new snapshot, and the node moves them at its first start.
+/// Implements <c>aq snapshot restore</c>: creates a node's data directory from a backup or an etcd snapshot, either as a single-member
+/// cluster or as one initial member of a new cluster.
 /// </summary>
+/// <remarks>
+/// The whole snapshot is verified before anything is written. Large values are then copied from the file into value files. Below feature
+/// level 5, they go into the new snapshot instead, and the node moves them at its first start.
+/// </remarks>
 /// <param name="files">The file system.</param>
 /// <param name="options">The node. Its directory must not have the data of a node or of etcd.</param>
 /// <param name="newIncarnation">Returns the incarnation of the new directory.</param>
@@ -53,8 +57,8 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     }
 
     /// <summary>
-    /// Makes the node a founder of a new cluster of all configured members, and closes the snapshot. All members must compute the same
-    /// state, so the revision and the term rise by fixed amounts here, and the first leader then advances them to its clock.
+    /// Makes the node an initial member of a new cluster of all configured members, and closes the snapshot. All members must compute the
+    /// same state, so the revision and the term rise by fixed amounts here, and the first leader then advances them to its clock.
     /// </summary>
     public (SnapshotHeader Head, IdentityFile Identity) RestoreFounder(IFile snapshot, string path)
     {
@@ -64,13 +68,16 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         machine.RaiseLevel(head.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
         var numbers = FreshNumbers.WithoutClock;
 
-        // A number that already follows the clock must not get ahead of it, or the next restore could choose a lower one.
+        // Do not raise a number that an earlier restore already derived from the clock. If it got ahead of the clock, the next restore
+        // could choose a lower one.
         var term = head.Term < FreshNumbers.Earliest.Term.Target ? numbers.Term.ApplyTo(head.Term) : head.Term;
         NumberSkip? skip = machine.Revision < FreshNumbers.Earliest.Revision.Target ? numbers.Revision : null;
         return (head, WriteSeed(directory, machine, head.Index, term, skip, hash, head.Created));
     }
 
-    /// <summary>Makes the node a founder of a new cluster of all configured members. As in etcd, the revision stays.</summary>
+    /// <summary>
+    /// Makes the node an initial member of a new cluster of all configured members. As in etcd, the revision is unchanged.
+    /// </summary>
     public IdentityFile RestoreFounder(EtcdSnapshot snapshot)
     {
         using var directory = new Target(files, options);
@@ -96,17 +103,19 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         new(state, []) { Base = new(snapshot.Index, snapshot.Term, IsReset: false), Snapshot = snapshot };
 
     /// <summary>
-    /// Writes the state as a seed (docs/internals/protocols.md, "Found a cluster on restored data"). The cluster id is a hash of the
-    /// members' names, the file and the resulting state, so only nodes that agree on all three can found a cluster together.
+    /// Writes the state as a seed: a snapshot without a membership, from which the initial members bootstrap. The cluster ID is a hash of
+    /// the members' names, the file and the resulting state, so only nodes that agree on all three can form a cluster
+    /// (docs/internals/protocols.md, "Bootstrap a cluster on restored data").
     /// </summary>
     private IdentityFile WriteSeed(
         Target directory, KeyValueStore machine, long index, long term, NumberSkip? skip, byte[] hash, DateTimeOffset created)
     {
-        // Only appends issue fresh offsets, and the level would not rise while a founder is absent.
+        // If the store has Akka.Persistence journals, raise the feature level now. Only append commands issue offsets that are safe after a
+        // restore, and the level would not rise while an initial member is absent.
         if (machine.View.Keys.Count(PersistenceKeys.WithPrefix(ByteString.CopyFrom(Horizon.JournalRoot))) > 0)
             machine.RaiseLevel(index, FeatureLevel.Appends);
 
-        // The only possible refusal is that the store is already compacted at its revision.
+        // Ignore the results, because the only possible rejection is that the store is already compacted at its revision.
         foreach (var command in Change.ToCommands(machine.Revision, skip)) machine.Apply(index, command);
         var origin = $"{_configured.ClusterId:x} {Convert.ToHexString(hash)} {index:x} {term:x} {ContentDigest.Compute(machine.View)}";
         var identity = CreateIdentity(Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(origin)))));
@@ -117,7 +126,10 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         return identity;
     }
 
-    /// <summary>Files left by a full disk would make the next attempt refuse the directory.</summary>
+    /// <summary>
+    /// Runs the write, and deletes its files if it fails, because files left by a full disk would make the next attempt reject the
+    /// directory.
+    /// </summary>
     private void WriteOrRemove(IdentityFile identity, Action write)
     {
         var root = options.DataDirectory;
@@ -138,7 +150,9 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
             Era = Era, ConfiguredClusterId = _configured.ClusterId,
         };
 
-    /// <summary>The new directory. It is locked before the first write. A large backup is unpacked in a folder of its own.</summary>
+    /// <summary>
+    /// The directory that is being restored. It is locked before the first write. A large backup is first unpacked into a subdirectory.
+    /// </summary>
     private sealed class Target(IFileSystem files, NodeOptions options) : IDisposable
     {
         private IDisposable? _lock;

@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>Where the record of each entry of one group begins. It takes eight bytes for an entry.</summary>
+/// <summary>
+/// An in-memory index from a Raft log index to the segment and file offset of the entry's record in the write-ahead log, so that
+/// <see cref="LogReader"/> can read entries back. Each position is packed into eight bytes.
+/// </summary>
 internal sealed class EntryPositions
 {
     private const int OffsetBits = 31;

@@ -3,8 +3,9 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.Durability.Log;
 
 /// <summary>
-/// Tracks where one Raft group's log starts and ends, and validates changes to the log. The writer and recovery both use this class, so
-/// the writer never produces a record that recovery would reject. The validating methods return an error message, or null on success.
+/// Tracks the bounds, terms and hard state of one Raft group's log, without its entries, and validates each change.
+/// <see cref="WriteAheadLog"/> and <see cref="LogRecovery"/> both use this class, so that no record is written that recovery would reject.
+/// The validating methods return an error message, or null on success.
 /// </summary>
 internal sealed class GroupLogState
 {

@@ -3,11 +3,14 @@ using ActorQuorum.Core.Raft.Log;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>Rebuilds the log and state of one group from its records.</summary>
+/// <summary>
+/// Rebuilds the entries and hard state of one Raft group from its write-ahead log records, which <see cref="LogRecovery"/> passes to it in
+/// order.
+/// </summary>
 /// <param name="isPrefixDeleted">
 /// Whether earlier segments were deleted. If so, the log starts at the position recorded in the first remaining segment.
 /// </param>
-/// <param name="memoryBytes">How many bytes of commands to load.</param>
+/// <param name="memoryBytes">How many bytes of entry payloads to load. Later commands stay on disk, and only their sizes are kept.</param>
 internal sealed class GroupReplay(bool isPrefixDeleted, long memoryBytes)
 {
     private readonly List<Entry> _entries = [];

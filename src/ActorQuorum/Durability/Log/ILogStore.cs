@@ -5,8 +5,9 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.Durability.Log;
 
 /// <summary>
-/// Writes the storage actor's batches to disk. Use it from one thread at a time. After a failure, every call throws, because the operating
-/// system can drop unwritten data when a flush fails.
+/// The persistent store of a node's Raft log and hard state, implemented by <see cref="WriteAheadLog"/> and, for nodes without a disk, by
+/// <see cref="MemoryLog"/>. Use it from one thread at a time. After a failure, every write throws, because the operating system can drop
+/// unwritten data when a flush fails.
 /// </summary>
 internal interface ILogStore : IDisposable
 {
@@ -19,15 +20,15 @@ internal interface ILogStore : IDisposable
     /// Reads written entries: at least one, and about <paramref name="sizeBytes"/>. Returns none if the first one is no longer in the
     /// log. Any thread can call this.
     /// </summary>
-    /// <exception cref="IOException">The first entry is damaged or cannot be read.</exception>
+    /// <exception cref="IOException">The first entry is corrupt or cannot be read.</exception>
     ImmutableArray<Entry> Read(int group, long from, long last, int sizeBytes);
 
     /// <summary>Makes everything written so far durable.</summary>
     void Flush();
 
     /// <summary>
-    /// Records that all earlier writes were flushed, so that recovery does not mistake damage to them for a torn write. Does nothing if
-    /// there have been no writes since the last mark. The mark itself is durable after the next <see cref="Flush"/>.
+    /// Records that all earlier writes were flushed, so that recovery does not mistake their corruption for a torn write. Does nothing if
+    /// there have been no writes since the last marker. The marker itself is durable after the next <see cref="Flush"/>.
     /// </summary>
     void WriteSyncMark();
 

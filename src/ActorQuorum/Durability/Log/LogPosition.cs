@@ -1,9 +1,12 @@
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>The index and term of an entry in a group's log. Index 0 is the position before the first entry.</summary>
+/// <summary>The index and term of an entry in a Raft log. Index 0 is the position before the first entry.</summary>
 internal readonly record struct LogPosition(long Index, long Term);
 
-/// <summary>The meaning of a <see cref="RecordKind.Snapshot"/> record. The numbers are part of the file format.</summary>
+/// <summary>
+/// The meaning of the log position in a <see cref="RecordKind.Snapshot"/> record of the write-ahead log. The numbers are part of the file
+/// format.
+/// </summary>
 internal enum PositionKind
 {
     /// <summary>The end of the log at the time this segment was created. It allows recovery to start with this segment.</summary>

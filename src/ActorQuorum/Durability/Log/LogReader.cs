@@ -6,7 +6,10 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>Finds and reads the entries of a log on any thread, while the log is being written.</summary>
+/// <summary>
+/// Reads entries back from the segments of a <see cref="WriteAheadLog"/>, for example for a lagging follower. Any thread can use it while
+/// the log is being written.
+/// </summary>
 internal sealed class LogReader(IFileSystem files, string directory, Dictionary<int, EntryPositions> positions)
 {
     /// <summary>The writer holds this lock for a whole batch, so that a reader never sees a position before its record.</summary>
@@ -36,15 +39,15 @@ internal sealed class LogReader(IFileSystem files, string directory, Dictionary<
         lock (Gate) return GetPositions(group).Find(from, last, sizeBytes, out segment);
     }
 
-    /// <summary>Reads the entries at ascending offsets, up to the first damaged one.</summary>
-    /// <exception cref="StorageDamagedException">The first entry is damaged.</exception>
+    /// <summary>Reads the entries at ascending offsets, stopping before the first corrupt one.</summary>
+    /// <exception cref="StorageDamagedException">The first entry is corrupt.</exception>
     private ImmutableArray<Entry> ReadSegment(string path, long firstIndex, List<int> offsets)
     {
         using var file = files.OpenRead(path);
         Span<byte> header = stackalloc byte[SegmentHeader.SizeBytes];
         _ = SegmentHeader.Read(header[..file.Read(0, header)], path, out var crc);
 
-        // A damaged length must not choose the size of the buffer.
+        // Check the last record's length against the file, so that a corrupt length cannot determine the size of the buffer.
         file.Read(offsets[^1], header[..sizeof(uint)]);
         var lastBytes = Record.PrefixBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(header);
         var size = offsets[^1] - offsets[0] + (int)(lastBytes <= file.Length - offsets[^1] ? lastBytes : 0);

@@ -3,9 +3,18 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Log;
 
 /// <summary>
-/// Reads the log at startup (docs/internals/storage.md, "Recovery"). All records that a <see cref="SyncMark"/> reports as flushed must be
-/// intact. Later records are kept up to the first damaged record, and are flushed again before use.
+/// Crash recovery for the <see cref="WriteAheadLog"/>: reads its segments at startup, and distinguishes a harmless torn write from the
+/// corruption of acknowledged data.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>It checks that the segments are consecutive, belong to this node and have their recorded lengths.</item>
+/// <item>It replays their records into a <see cref="GroupReplay"/> for each Raft group.</item>
+/// <item>An invalid record in the last segment is a torn write, and is cut off with everything after it, unless a <see cref="SyncMark"/>
+/// proves that it had been flushed. Any other invalid record is corruption, and fails the start.</item>
+/// <item>If the last segment may contain unflushed data, it is rewritten durably before use (docs/internals/storage.md, "Recovery").</item>
+/// </list>
+/// </remarks>
 internal sealed class LogRecovery(IFileSystem files, string directory, WriteAheadLogOptions options)
 {
     private readonly SortedDictionary<int, GroupReplay> _groups = [];
@@ -61,7 +70,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
             }
 
             (int end, string? damage) = Replay(bytes, path);
-            // A segment is flushed completely before the next one is created, so damage here is not a torn write.
+            // A segment is flushed completely before the next one is created, so an invalid record here is not a torn write.
             if (damage is not null)
                 throw new StorageDamagedException(path, end, damage);
             Segments.Close(bytes.Length);
@@ -151,8 +160,9 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     }
 
     /// <summary>
-    /// Whether this is the first segment, and has no start position. A crash just after its creation leaves it without one, and a crash
-    /// during a later trim makes it the first. Recovery skips it, and LogSnapshotReconciler checks that a snapshot covers its entries.
+    /// Returns whether this is the first segment and has no start position. A crash just after its creation leaves a segment without one,
+    /// and a crash during a later trim can make it the first. Recovery skips it, and <see cref="LogSnapshotReconciler"/> checks that a
+    /// snapshot covers its entries.
     /// </summary>
     private bool IsLeftOver(SegmentWindow bytes)
     {
@@ -168,7 +178,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         return true;
     }
 
-    /// <summary>Applies records until the segment ends or a record is damaged. Returns that offset and the error, if any.</summary>
+    /// <summary>Applies records until the segment ends or a record is invalid. Returns that offset and the error, if any.</summary>
     private (int End, string? Damage) Replay(SegmentWindow bytes, string path)
     {
         int offset = SegmentHeader.SizeBytes;

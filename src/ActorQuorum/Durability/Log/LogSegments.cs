@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace ActorQuorum.Durability.Log;
 
 /// <summary>
-/// Tracks the segments of a log, and finds those that can be deleted. The segments before a given segment can be deleted if snapshots
-/// cover all their entries and the given segment records the start position of each Raft group's log.
+/// Tracks the segment files of a <see cref="WriteAheadLog"/>, and finds those that can be deleted. The segments before a given segment can
+/// be deleted if snapshots cover all their entries and the given segment records the start position of each Raft group's log.
 /// </summary>
 internal sealed class LogSegments(string directory)
 {
@@ -20,9 +20,9 @@ internal sealed class LogSegments(string directory)
         _segments.Add(new Segment(number, tails.ToDictionary(tail => tail.Key, tail => tail.Value.LastIndex)));
 
     /// <summary>Marks the last segment as containing the start position of each group's log.</summary>
-    public void MarkLogStart() => _segments[^1].MarkLogStart = true;
+    public void MarkLogStart() => _segments[^1].HasLogStart = true;
 
-    public bool LastHasLogStart => _segments[^1].MarkLogStart;
+    public bool LastHasLogStart => _segments[^1].HasLogStart;
 
     /// <summary>Records the final size of the last segment.</summary>
     public void Close(long sizeBytes)
@@ -54,7 +54,7 @@ internal sealed class LogSegments(string directory)
         foreach ((int group, long lastIndex) in segment.LastIndexes)
             if (lastIndex > tails[group].Base.Index)
                 return false;
-        return segment.MarkLogStart;
+        return segment.HasLogStart;
     }
 
     private sealed class Segment(long number, Dictionary<int, long> lastIndexes)
@@ -63,7 +63,7 @@ internal sealed class LogSegments(string directory)
 
         public Dictionary<int, long> LastIndexes { get; } = lastIndexes;
 
-        public bool MarkLogStart { get; set; }
+        public bool HasLogStart { get; set; }
 
         public long SizeBytes { get; set; }
     }

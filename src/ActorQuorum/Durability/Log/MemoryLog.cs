@@ -5,7 +5,10 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>The log of a node without a disk (<c>storage = memory</c>). It keeps no entries and only counts their bytes.</summary>
+/// <summary>
+/// The log store of a node without a disk (<c>storage = memory</c>). It only counts the bytes of the entries, because the Raft core of such
+/// a node keeps all entries in memory itself.
+/// </summary>
 internal sealed class MemoryLog : ILogStore
 {
     private readonly List<int> _sizes = [];

@@ -3,7 +3,7 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>The kind of a record. The numbers are part of the file format.</summary>
+/// <summary>The kind of a record in the write-ahead log. The numbers are part of the file format.</summary>
 internal enum RecordKind
 {
     /// <summary>Begins a batch, and records how much of the segment had already been flushed.</summary>
@@ -29,7 +29,10 @@ internal enum RecordKind
     LevelEntry = 7,
 }
 
-/// <summary>A record in a segment: length, CRC, kind, group, payload (docs/internals/formats.md, "Record").</summary>
+/// <summary>
+/// A view of one record in a segment of the <see cref="WriteAheadLog"/>. Its layout is length, CRC, kind, Raft group and payload
+/// (docs/internals/formats.md, "Record").
+/// </summary>
 internal readonly ref struct Record
 {
     /// <summary>The size of the length and CRC fields, which are not included in the stored length.</summary>
@@ -38,7 +41,10 @@ internal readonly ref struct Record
     /// <summary>The size of the kind and group fields, which are included in the stored length.</summary>
     public const int HeaderBytes = 5;
 
-    /// <summary>The size of the payload of <see cref="RecordKind.Batch"/> and <see cref="RecordKind.CleanStop"/>.</summary>
+    /// <summary>
+    /// The size of a <see cref="SyncMark"/>, which is the payload of <see cref="RecordKind.Batch"/> and <see cref="RecordKind.CleanStop"/>
+    /// records.
+    /// </summary>
     public const int MarkPayloadBytes = 24;
 
     public const int MarkBytes = PrefixBytes + HeaderBytes + MarkPayloadBytes;

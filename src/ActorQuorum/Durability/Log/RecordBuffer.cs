@@ -5,7 +5,10 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>Encodes records one after another into a reusable buffer.</summary>
+/// <summary>
+/// Encodes the records of a <see cref="WriteAheadLog"/> batch into a reusable buffer, so that they can be appended with one write.
+/// <see cref="RecordPayload"/> decodes their payloads.
+/// </summary>
 internal sealed class RecordBuffer
 {
     private byte[] _bytes = new byte[64 << 10];

@@ -5,7 +5,10 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>Detects records that only a newer release understands. Skipping such a record would lose data.</summary>
+/// <summary>
+/// Detects write-ahead log records that only a newer release understands, so that a downgraded node fails to start instead of skipping them
+/// and losing data.
+/// </summary>
 internal static class RecordFormat
 {
     /// <exception cref="NewerFormatException">The record, whose checksum is valid, has an unknown kind or encoding.</exception>

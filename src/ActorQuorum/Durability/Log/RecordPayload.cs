@@ -5,17 +5,20 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Durability.Log;
 
 /// <summary>
-/// Decodes the payloads written by <see cref="RecordBuffer"/> (docs/internals/formats.md, "Payloads"). A malformed payload yields null.
+/// Decodes the payloads of the write-ahead log records that <see cref="RecordBuffer"/> encodes. Each method returns null for a malformed
+/// payload (docs/internals/formats.md, "Payloads").
 /// </summary>
 internal static class RecordPayload
 {
     /// <summary>The size of an entry's index, term and kind. The command follows.</summary>
     public const int EntryHeaderBytes = 17;
 
-    /// <summary>The size of a state's term, vote, proven flag and number of founding members. The members follow.</summary>
+    /// <summary>
+    /// The size of a hard state's term, vote, <see cref="HardState.Proven"/> flag and number of initial members. Those members follow.
+    /// </summary>
     public const int StateHeaderBytes = 21;
 
-    /// <summary>The size of a founding member's id and incarnation.</summary>
+    /// <summary>The size of an initial member's ID and incarnation.</summary>
     public const int MemberBytes = 16;
 
     /// <summary>The size of a position's kind, index and term.</summary>

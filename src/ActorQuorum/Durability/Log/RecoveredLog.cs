@@ -2,8 +2,8 @@ using ActorQuorum.Core.Raft.Log;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>The content of a log when it was opened. All of it is durable.</summary>
-/// <param name="Groups">Every group that has records.</param>
+/// <summary>The content that <see cref="LogRecovery"/> found in the write-ahead log at startup. All of it is durable.</summary>
+/// <param name="Groups">Every Raft group that has records.</param>
 /// <param name="Notes">Messages for the operator, as complete sentences.</param>
 internal sealed record RecoveredLog(IReadOnlyDictionary<int, RecoveredGroup> Groups, IReadOnlyList<string> Notes);
 
@@ -15,6 +15,9 @@ internal sealed record RecoveredGroup(HardState State, IReadOnlyList<Entry> Entr
 {
     public long LastIndex => Base.Index + Entries.Count;
 
-    /// <summary>The highest index of a <see cref="WriteAheadLogOptions.IsNotable">notable</see> entry, even if truncated.</summary>
+    /// <summary>
+    /// The highest index of an entry that <see cref="WriteAheadLogOptions.IsNotable"/> selected for inspection at startup, even if it was
+    /// truncated later.
+    /// </summary>
     public long LastNotableIndex { get; init; }
 }

@@ -2,7 +2,10 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>Creates files atomically: write a temporary file, flush it, rename it, flush the directory.</summary>
+/// <summary>
+/// Crash-safe file operations for log segments and the small files of a data directory. A file is created atomically by writing a temporary
+/// file, flushing it, renaming it, and flushing the directory.
+/// </summary>
 internal static class SegmentFile
 {
     /// <summary>The suffix of temporary files. Recovery deletes any that a crash left behind.</summary>
@@ -35,8 +38,8 @@ internal static class SegmentFile
     }
 
     /// <summary>
-    /// Deletes unneeded segments durably, the oldest first, so that a crash leaves no gap in the log. If another program holds one, that
-    /// segment and the later ones stay in the queue.
+    /// Deletes unneeded segments durably, oldest first, so that a crash leaves no gap in the log. If another process has a segment open,
+    /// that segment and the later ones stay in the queue.
     /// </summary>
     public static void Delete(IFileSystem files, string directory, Queue<string> paths)
     {

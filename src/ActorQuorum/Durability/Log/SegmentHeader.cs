@@ -4,7 +4,10 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>The first 64 bytes of a segment (docs/internals/formats.md, "Segment header").</summary>
+/// <summary>
+/// The first 64 bytes of a segment file of the <see cref="WriteAheadLog"/>. They let recovery detect a segment that is misplaced, truncated
+/// or from another node (docs/internals/formats.md, "Segment header").
+/// </summary>
 /// <param name="ClusterId">The cluster the log belongs to.</param>
 /// <param name="Member">The member the log belongs to.</param>
 /// <param name="Incarnation">The data directory the log belongs to.</param>
@@ -48,7 +51,7 @@ internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Inc
         return crc;
     }
 
-    /// <exception cref="StorageDamagedException">The header is incomplete or damaged.</exception>
+    /// <exception cref="StorageDamagedException">The header is incomplete or corrupt.</exception>
     /// <exception cref="NewerFormatException">A newer version wrote the header.</exception>
     public static SegmentHeader Read(ReadOnlySpan<byte> bytes, string file, out uint crc)
     {
@@ -59,7 +62,7 @@ internal sealed record SegmentHeader(ulong ClusterId, MemberId Member, ulong Inc
         crc = BinaryPrimitives.ReadUInt32LittleEndian(bytes[CrcOffset..]);
         if (crc != Crc32C.Append(0, bytes[..CrcOffset]))
             throw new StorageDamagedException(file, 0, "the segment header's checksum does not match");
-        // Check the version only after the checksum, so that damage is not mistaken for a newer format. Every format version must
+        // Check the version only after the checksum, so that corruption is not mistaken for a newer format. Every format version must
         // therefore keep the magic number, the version and the checksum at the same offsets.
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
         if (version != FormatVersion)

@@ -3,7 +3,10 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>Reads a segment from its start to its end, with only a part of it in memory.</summary>
+/// <summary>
+/// A sliding-window buffer over a segment file of the write-ahead log, so that recovery can scan the segment without loading all of it into
+/// memory.
+/// </summary>
 internal sealed class SegmentWindow(IFile file, string path) : IDisposable
 {
     public const int MaxLength = (int)WriteAheadLogOptions.MaxSegmentBytes + WriteAheadLogOptions.RecordHardLimitBytes;

@@ -2,7 +2,11 @@ using System.Buffers.Binary;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>Records how much of a segment had been flushed. Every batch header and clean-stop record contains a mark.</summary>
+/// <summary>
+/// A marker in the write-ahead log that records how much of its segment had been flushed when it was written. Every batch header and
+/// clean-stop record contains one. <see cref="LogRecovery"/> treats an invalid record before that offset as corruption, and one after it as
+/// a torn write.
+/// </summary>
 /// <param name="Segment">The number of the segment.</param>
 /// <param name="SyncedOffset">Everything before this offset was flushed successfully.</param>
 /// <param name="OwnOffset">
@@ -32,8 +36,8 @@ internal readonly record struct SyncMark(long Segment, long SyncedOffset, long O
     }
 
     /// <summary>
-    /// Returns the highest synced offset among the marks after a damaged record, or 0. Record boundaries are unknown past the damage, so
-    /// every offset is tried. The length field is checked first, so that few offsets need a CRC computation.
+    /// Returns the highest flushed offset that any marker after an invalid record reports, or 0. Record boundaries are unknown from there
+    /// on, so every offset is tried. The length field is checked first, so that few offsets need a CRC computation.
     /// </summary>
     public static long HighestAfter(ReadOnlySpan<byte> segment, int from, uint crc, long number)
     {

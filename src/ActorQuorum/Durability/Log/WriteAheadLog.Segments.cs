@@ -3,7 +3,8 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <content>Writes the buffered records to the current segment, and starts new segments.</content>
+// The part of the write-ahead log that writes buffered records to the current segment file, and rolls over to a new segment when the
+// current one is full. Each new segment begins with the Raft state and log position, so that earlier segments can be deleted.
 internal sealed partial class WriteAheadLog
 {
     /// <summary>The buffer is written to the file when it reaches this size. This limits the memory for large batches.</summary>
@@ -38,7 +39,7 @@ internal sealed partial class WriteAheadLog
         }
     }
 
-    /// <summary>Flushes the segment, then appends a mark that covers everything written so far.</summary>
+    /// <summary>Flushes the segment, then appends a <see cref="SyncMark"/> that covers everything written so far.</summary>
     private void AddMark(RecordKind kind)
     {
         FlushFile();
@@ -127,7 +128,7 @@ internal sealed partial class WriteAheadLog
     {
         _file.Flush();
 
-        // Large values also go to value files, and the system need not cache them twice.
+        // Drop a large write from the page cache. Large values are also written to value files, so they would be cached twice.
         if (_file.Length - _syncedBytes >= PreallocationBytes) _file.Uncache();
         _syncedBytes = _file.Length;
     }

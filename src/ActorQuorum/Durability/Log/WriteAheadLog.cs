@@ -6,8 +6,19 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Log;
 
 /// <summary>
-/// The segmented, append-only write-ahead log shared by a node's Raft groups (docs/internals/storage.md). This class is not thread-safe.
+/// The write-ahead log (WAL) in which a node persists its Raft entries and hard state. It is a sequence of append-only segment files of
+/// checksummed records, which several Raft groups can share.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item><see cref="Write"/> validates a whole batch, and then appends it behind a <see cref="SyncMark"/>. Truncations and snapshots are
+/// appended as records too, so nothing is overwritten.</item>
+/// <item><see cref="Flush"/> makes the batch durable.</item>
+/// <item>When snapshots cover a segment's entries, <see cref="TakeTrimJob"/> deletes the segment.</item>
+/// </list>
+/// <see cref="LogRecovery"/> reads the log at startup. This class is not thread-safe, except where a member says so
+/// (docs/internals/storage.md).
+/// </remarks>
 internal sealed partial class WriteAheadLog : ILogStore
 {
     private readonly IFileSystem _files;
@@ -58,7 +69,7 @@ internal sealed partial class WriteAheadLog : ILogStore
     public ImmutableArray<(string Path, long SizeBytes)> ClosedSegments => _segments.Closed;
 
     /// <summary>Opens the log in a directory and recovers its content. Creates the first segment if there is none.</summary>
-    /// <exception cref="StorageDamagedException">Bytes that were already flushed are damaged.</exception>
+    /// <exception cref="StorageDamagedException">Bytes that were already flushed are corrupt.</exception>
     /// <exception cref="DataDirectoryException">A segment belongs to another node, cluster or data directory.</exception>
     /// <exception cref="NewerFormatException">A newer version wrote the log.</exception>
     public static WriteAheadLog Open(IFileSystem files, string directory, WriteAheadLogOptions options, out RecoveredLog recovered)
@@ -136,13 +147,13 @@ internal sealed partial class WriteAheadLog : ILogStore
         IReadOnlyList<string> unneeded = _segments.TakeUnneeded(_encodedTails);
         return unneeded.Count == 0 ? null : CreateJob(unneeded);
 
-        // A lambda in the outer method would be allocated for every batch.
+        // This is a local function, because a lambda in the outer method would allocate its closure for every batch.
         Action CreateJob(IReadOnlyList<string> segments) => () => DeleteSegments(segments);
     }
 
     /// <summary>
-    /// Deletes more segments, after those that could not be deleted earlier. Returns the one that another program still holds, or null.
-    /// Only the thread that runs the trim jobs may call this.
+    /// Deletes these segments, after any that could not be deleted earlier. Returns the first one that another process still has open, or
+    /// null. Only the thread that runs the trim jobs may call this.
     /// </summary>
     public string? DeleteSegments(IEnumerable<string> unneeded)
     {
@@ -181,7 +192,7 @@ internal sealed partial class WriteAheadLog : ILogStore
         _file.Dispose();
     }
 
-    /// <summary>Checks the current segment of an idle log. Any thread can call this.</summary>
+    /// <summary>Checks that the current segment still exists, for a log that is idle. Any thread can call this.</summary>
     /// <exception cref="FileLostException">The segment is no longer in its directory.</exception>
     public void ThrowIfLost()
     {
@@ -191,7 +202,9 @@ internal sealed partial class WriteAheadLog : ILogStore
         }
     }
 
-    /// <summary>Refuses all further writes, and returns the end of the first group's log. Any thread can call this.</summary>
+    /// <summary>
+    /// Rejects all further writes after files were lost, and returns the hard state and last index of group 0. Any thread can call this.
+    /// </summary>
     public (HardState State, long LastIndex) Abandon(FileLostException loss)
     {
         lock (_reader.Gate)
@@ -201,7 +214,9 @@ internal sealed partial class WriteAheadLog : ILogStore
         }
     }
 
-    /// <summary>Runs before each write, because a write could hide a truncation.</summary>
+    /// <summary>
+    /// Throws if the current segment was deleted or changed externally. It runs before each write, because a write could hide a truncation.
+    /// </summary>
     private void CheckSegment()
     {
         if (_loss is null && _file.FindChange() is { } change)

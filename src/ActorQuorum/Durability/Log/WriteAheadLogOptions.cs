@@ -1,9 +1,9 @@
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>The size limits of a log, and the node that owns it.</summary>
+/// <summary>The options of a <see cref="WriteAheadLog"/>: its size limits, and the identity of the node that owns it.</summary>
 internal sealed record WriteAheadLogOptions
 {
-    /// <summary>The minimum segment size, which leaves room for the segment header, a batch header and a few records.</summary>
+    /// <summary>The minimum segment size, which is enough for the segment header, a batch header and a few records.</summary>
     public const long MinSegmentBytes = 256;
 
     /// <summary>The maximum segment size. The limit exists because recovery reads the last segment into memory.</summary>
@@ -27,7 +27,10 @@ internal sealed record WriteAheadLogOptions
     /// <summary>How many bytes of commands recovery loads. It leaves the others on the disk.</summary>
     public long MemoryBytes { get; init; } = long.MaxValue;
 
-    /// <summary>Selects the commands that a starting node must inspect. If there are none, it does not read the log again.</summary>
+    /// <summary>
+    /// Selects the commands that a starting node must inspect, such as changes to users. If recovery finds none, the node need not read the
+    /// log a second time.
+    /// </summary>
     public Func<ReadOnlySpan<byte>, bool>? IsNotable { get; init; }
 
     public void Validate()

@@ -2,7 +2,10 @@ using ActorQuorum.Durability.Values;
 
 namespace ActorQuorum.Durability.Snapshots;
 
-/// <summary>Measures a state without storing it.</summary>
+/// <summary>
+/// A snapshot sink that only counts bytes and reads no values. <see cref="ExpandedSnapshot"/> uses it to compute a snapshot's length in
+/// advance.
+/// </summary>
 internal sealed class CountingSink : ISnapshotSink
 {
     private long _valueBytes;

@@ -5,11 +5,14 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Snapshots;
 
 /// <summary>
-/// Reads a snapshot of format 2 as a file of format 1, with its keys and values in place. Its bytes are produced only as they
-/// are read, and are the same each time. Reading backwards starts again from the beginning, unless the bytes are among the last ones
-/// (<see cref="Keep"/>). This class is not thread-safe.
+/// Presents a node's own snapshot, which only refers to its value files and SSTables (format 2), as a virtual self-contained file with all
+/// keys and values inline (format 1). Transfers to followers and backups read it, so that no full copy is written to disk.
 /// </summary>
-/// <param name="index">The snapshot's file. It is closed with this object.</param>
+/// <remarks>
+/// The bytes are generated sequentially as they are read, and are the same each time. Only the most recent ones are buffered (see
+/// <see cref="Keep"/>), so reading further back restarts the generation from the beginning. This class is not thread-safe.
+/// </remarks>
+/// <param name="index">The stored snapshot file. It is closed with this object.</param>
 /// <param name="snapshot">The snapshot.</param>
 /// <param name="values">The store that has the values.</param>
 internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, ValueStore values) : ReadOnlyFile
@@ -23,15 +26,17 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
     private (ReferenceReader Reader, IStateCapture Keys, CountingSink Sink)? _measuring;
     private long? _stateBytes = snapshot.References!.Keys is null ? snapshot.References.StateBytes : null;
 
-    /// <summary>The file of format 2.</summary>
+    /// <summary>The stored snapshot file, in format 2.</summary>
     public IFile Index => index;
 
-    /// <summary>See <see cref="IFileList.Expand"/>. Set it before anything is measured or read.</summary>
+    /// <summary>
+    /// Null for a backup. For a transfer, the revision up to which the receiver already has the keys. Set it before measuring or reading.
+    /// </summary>
     public long? Since { get; set; }
 
     public bool IsMeasured => _stateBytes is not null;
 
-    /// <summary>Getting it reads all keys, unless <see cref="Measure"/> has done that.</summary>
+    /// <summary>The length of the expanded file. Getting it scans all keys, unless <see cref="Measure"/> has already done so.</summary>
     public override long Length
     {
         get
@@ -41,29 +46,36 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
         }
     }
 
-    /// <summary>Keeps more bytes than a transfer has in flight.</summary>
+    /// <summary>Enlarges the buffer of recent bytes, so that a transfer can resend the bytes that it has in flight.</summary>
     public void Keep(int inFlightBytes) => _keptBytes = Math.Max(_keptBytes, inFlightBytes + SpareBytes);
 
-    /// <summary>Takes a step toward <see cref="IsMeasured"/>. It reads index files, but no values.</summary>
     /// <inheritdoc cref="Read"/>
+    /// <summary>Performs one step of computing the length. It reads SSTables, but no values.</summary>
     public void Measure(int budgetBytes)
     {
         if (IsMeasured) return;
-        if (_measuring is null && OpenState() is var state) _measuring = (state, snapshot.References!.Keys!.Expand(state, Since), new());
+        if (_measuring is null)
+        {
+            var state = OpenState();
+            _measuring = (state, snapshot.References!.Keys!.Expand(state, Since), new());
+        }
 
-        // After an exception, the next step must start again.
+        // Clear the progress during the step, so that the next step starts over after an exception.
         var (reader, keys, sink) = _measuring!.Value;
         _measuring = null;
         if (keys.WriteNext(sink, budgetBytes)) _measuring = (reader, keys, sink);
         else _stateBytes = sink.TotalBytes + reader.ReadRest().Length + snapshot.References!.StateBytes - reader.References.StateBytes;
     }
 
-    /// <summary>Moves about <paramref name="budgetBytes"/> toward an offset. Returns true if a read there is cheap.</summary>
     /// <inheritdoc cref="Read"/>
+    /// <summary>
+    /// Generates up to about <paramref name="budgetBytes"/> toward an offset. Returns true once the offset is reached, so that a read there
+    /// is cheap.
+    /// </summary>
     public bool Seek(long offset, int budgetBytes) => Produce(offset, offset, keptBytes: _keptBytes, budgetBytes).Length >= offset;
 
-    /// <exception cref="ValueUnavailableException">A value is damaged.</exception>
-    /// <exception cref="SnapshotDamagedException">The file of format 2 is damaged.</exception>
+    /// <exception cref="ValueUnavailableException">A value is corrupt.</exception>
+    /// <exception cref="SnapshotDamagedException">The stored snapshot file is corrupt.</exception>
     public override int Read(long offset, Span<byte> into) =>
         Produce(offset, Math.Min(offset + into.Length, Length), _keptBytes + into.Length, long.MaxValue).Read(offset, into);
 
@@ -85,7 +97,7 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
         var (reader, writer, output, keys) = _expansion;
         output.KeepFrom = start - keptBytes;
 
-        // After an exception in the middle of a run, the next read must start again.
+        // Clear the progress during the loop, so that the next read starts over after an exception.
         _expansion = null;
         for (var first = output.Length; output.Length < end && output.Length - first < budgetBytes;)
         {

@@ -5,7 +5,10 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Snapshots;
 
-/// <summary>Reconciles the newest snapshot with the log at startup.</summary>
+/// <summary>
+/// Combines the newest snapshot and the recovered write-ahead log into the Raft state with which a node starts. The two are separate files,
+/// so this class checks that no entries are missing between them, and completes a snapshot installation that a crash interrupted.
+/// </summary>
 internal static class LogSnapshotReconciler
 {
     /// <summary>Returns the combined durable state. If a crash interrupted a snapshot installation, also resets the log.</summary>

@@ -4,9 +4,13 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Snapshots;
 
-/// <summary>Reads the state that a <see cref="ReferenceWriter"/> has written. It reads no values.</summary>
+/// <summary>
+/// Decodes a snapshot that holds references to value files instead of large values (format 2). The stream consists of <i>runs</i> of state
+/// bytes, each optionally followed by a reference (see <see cref="ReferenceWriter"/>). It registers the referenced files, but reads no
+/// values.
+/// </summary>
 /// <param name="inner">The snapshot.</param>
-/// <param name="values">The store with the value files. Null if only the head of the state is read.</param>
+/// <param name="values">The store with the value files. Null if only the header of the state is read.</param>
 internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values) : ISnapshotSource
 {
     private const int MaxValueBytes = 256 << 20;
@@ -52,7 +56,7 @@ internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values)
         return reference;
     }
 
-    /// <summary>Notes that the state needs these bytes of a value file.</summary>
+    /// <summary>Registers the value file that holds these bytes, and schedules a check if the file is missing or too short.</summary>
     public void OpenValueFile(long location, int length)
     {
         References.Files.Add(ValueFiles.GetNumber(location));

@@ -3,33 +3,41 @@ using ActorQuorum.Durability.Values;
 
 namespace ActorQuorum.Durability.Snapshots;
 
-/// <summary>The references of a snapshot of format 2.</summary>
+/// <summary>
+/// The files of the data directory that a snapshot of format 2 refers to. They must not be deleted while that snapshot exists.
+/// </summary>
 internal sealed class SnapshotReferences
 {
-    /// <summary>The numbers of the value files and index files.</summary>
+    /// <summary>The numbers of the value files and SSTables.</summary>
     public HashSet<int> Files { get; } = [];
 
-    /// <summary>The length of the state with all its values in place.</summary>
+    /// <summary>The length that the state would have with all its values inline.</summary>
     public long StateBytes { get; set; }
 
-    /// <summary>Null unless the state lists index files instead of keys.</summary>
+    /// <summary>The snapshot's SSTables, or null if the snapshot contains its keys itself.</summary>
     public IFileList? Keys { get; set; }
 }
 
-/// <summary>The index files of a snapshot.</summary>
+/// <summary>The list of SSTables that a snapshot contains instead of its keys, like the manifest of an LSM tree.</summary>
 internal interface IFileList
 {
-    /// <summary>Reads the state up to the end of the list, and returns what replaces that part in a backup or a transfer.</summary>
+    /// <summary>
+    /// Reads the state up to the end of the list, and returns a capture that writes the keys themselves, for a backup or a transfer.
+    /// </summary>
     /// <param name="state">The start of the state.</param>
     /// <param name="since">Null for a backup. For a transfer, the revision up to which the receiver has the keys.</param>
     IStateCapture Expand(ReferenceReader state, long? since);
 }
 
 /// <summary>
-/// Writes a state in which values are replaced by references (docs/internals/formats.md, "References"). The state is cut into runs. Each
-/// has a length, bytes of the state, and possibly the reference to the value that follows them. So the values can be put back without
-/// understanding the state.
+/// Encodes a node's own snapshot (format 2), in which large values are replaced by references to the value files that already hold them, so
+/// that taking a snapshot does not copy those values.
 /// </summary>
+/// <remarks>
+/// The state is cut into <i>runs</i>. Each run has a length, that many bytes of state, and optionally a reference to the value that
+/// follows. <see cref="ExpandedSnapshot"/> can therefore put the values back without parsing the state (docs/internals/formats.md,
+/// "References").
+/// </remarks>
 internal sealed class ReferenceWriter(ISnapshotSink inner) : ISnapshotSink
 {
     public const int MaxRunBytes = 0x7fff;

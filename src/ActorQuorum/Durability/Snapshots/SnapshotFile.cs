@@ -2,13 +2,16 @@ using ActorQuorum.Durability.Values;
 
 namespace ActorQuorum.Durability.Snapshots;
 
-/// <summary>A complete snapshot in a data directory.</summary>
+/// <summary>Describes a complete snapshot file in a data directory. <see cref="SnapshotFiles"/> manages these files.</summary>
 internal sealed record SnapshotFile(string Path, SnapshotHeader Header, long SizeBytes)
 {
-    /// <summary>Null if the file contains all its values.</summary>
+    /// <summary>The value files and SSTables that the snapshot refers to. Null if the file is self-contained.</summary>
     public SnapshotReferences? References { get; init; }
 
-    /// <summary>Reads the state of a snapshot in either format, and verifies the file to its end.</summary>
+    /// <summary>
+    /// Reads the state of a snapshot, and verifies the file to its end. Returns the files that it refers to, or null if it is
+    /// self-contained.
+    /// </summary>
     /// <param name="reader">The snapshot.</param>
     /// <param name="restore">Receives the state.</param>
     /// <param name="values">The value files that the snapshot may refer to.</param>

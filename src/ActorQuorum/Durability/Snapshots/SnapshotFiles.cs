@@ -6,9 +6,12 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Snapshots;
 
 /// <summary>
-/// Manages the snapshots in a data directory (docs/internals/formats.md, "A snapshot"). A file gets its final name only when it is complete
-/// and durable. Only the newest snapshot is used, and older snapshots are deleted once they have no readers.
+/// Manages the snapshot files in a data directory: loads the newest one at startup, commits new ones atomically, and deletes old ones.
 /// </summary>
+/// <remarks>
+/// A file gets its final name only when it is complete and durable. Only the newest snapshot is used, and older snapshots are deleted once
+/// they have no readers (docs/internals/formats.md, "A snapshot").
+/// </remarks>
 internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong clusterId, ValueStore? values = null)
 {
     public const string PartSuffix = ".part";
@@ -25,12 +28,12 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
 
     public SnapshotFile? Newest => _newest;
 
-    /// <summary>If <see cref="Restore"/> skipped damaged snapshots, the exception for the newest one; otherwise null.</summary>
+    /// <summary>If <see cref="Restore"/> skipped corrupt snapshots, the exception for the newest one; otherwise null.</summary>
     public SnapshotDamagedException? SkippedDamage { get; private set; }
 
     public IFileSystem Files { get; } = files;
 
-    /// <summary>Deletes temporary files and the parts of transfers.</summary>
+    /// <summary>Deletes temporary files and the parts of transfers, and retries later if another process has them open.</summary>
     public Leftovers Leftovers { get; } = new(files);
 
     public string Directory { get; } = directory;
@@ -41,8 +44,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     public string GetPath(long index) => Path.Combine(Directory, index.ToString("D16", CultureInfo.InvariantCulture) + Suffix);
 
     /// <summary>
-    /// Loads the newest valid snapshot into a state machine, skipping damaged snapshots and deleting partial files left by a crash.
-    /// The caller must check that there is no gap between the snapshot and the log.
+    /// Loads the newest valid snapshot into a state machine, skipping corrupt snapshots and deleting partial files left by a crash. The
+    /// caller must check that there is no gap between the snapshot and the log.
     /// </summary>
     /// <param name="beginRestore">Starts to restore the state machine. Not called if there is no snapshot.</param>
     /// <param name="notes">Receives messages for the operator.</param>
@@ -70,14 +73,18 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
 
     public string GetTempPath(long index) => GetPath(index) + SegmentFile.TempSuffix;
 
-    /// <exception cref="FileHeldException">Another program holds the file of an earlier attempt.</exception>
+    /// <summary>Creates the temporary file of a new snapshot.</summary>
+    /// <exception cref="FileHeldException">Another process has the file of an earlier attempt open.</exception>
     public SnapshotWriter Begin(SnapshotHeader header)
     {
         string path = GetTempPath(header.Metadata.Index);
         return Leftovers.Delete(path) ? new SnapshotWriter(Files.Open(path, create: true), header) : throw new FileHeldException(path);
     }
 
-    /// <summary>Opens a part of a transfer for appending. If its name belongs to a discarded file, this waits until that is gone.</summary>
+    /// <summary>
+    /// Opens a part of a transfer for appending. If an old file of that name is still waiting to be deleted, this method waits for the
+    /// deletion.
+    /// </summary>
     public IFile OpenPart(string path)
     {
         if (Leftovers.Contains(path)) HeldFiles.Wait(path, () => Leftovers.Delete(path), Files.Pause);
@@ -111,11 +118,13 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>
-    /// Durably renames a complete, flushed snapshot to its final name. If a snapshot with the same or a higher index already exists,
-    /// deletes the temporary file instead. One with the same index is replaced if nobody reads it and values may have moved.
-    /// Returns the newest snapshot.
+    /// Durably renames a complete, flushed snapshot to its final name, and returns the newest snapshot. If one with the same or a higher
+    /// index exists, the temporary file is deleted instead. A snapshot with the same index is replaced, however, if it has no readers and
+    /// either snapshot refers to value files, because values may have moved.
     /// </summary>
-    /// <exception cref="FileHeldException">Another program holds one of the files for longer than <paramref name="maxWait"/>.</exception>
+    /// <exception cref="FileHeldException">
+    /// Another process keeps one of the files open for longer than <paramref name="maxWait"/>.
+    /// </exception>
     public SnapshotFile Commit(
         SnapshotHeader header, string tempPath, long sizeBytes, SnapshotReferences? references = null, TimeSpan? maxWait = null)
     {
@@ -150,19 +159,19 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>
-    /// Stops offering a snapshot that a follower reported as damaged. The file is kept until a new snapshot replaces it, because a
+    /// Stops offering a snapshot that was found to be corrupt or missing. The file is kept until a new snapshot replaces it, because a
     /// restart may still need it.
     /// </summary>
     public void Discard(SnapshotFile snapshot) => Interlocked.CompareExchange(ref _newest, null, snapshot);
 
-    /// <summary>Deletes the files that other programs held earlier, and returns those that they still hold.</summary>
+    /// <summary>Retries deleting the files that other processes had open, and returns those that still cannot be deleted.</summary>
     public List<string> DeleteLeftovers()
     {
         if (_heldOlder is not null) DeleteOlder();
         return _heldOlder is { } older ? [older, .. Leftovers.Retry()] : Leftovers.Retry();
     }
 
-    /// <summary>Deletes all snapshots except the newest and those being read, by this node or by another program.</summary>
+    /// <summary>Deletes all snapshots except the newest and those being read, by this node or by another process.</summary>
     public void DeleteOlder()
     {
         bool isChanged = false;
@@ -190,7 +199,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>
-    /// Opens a snapshot for reading in format 1, and protects it from deletion until the matching call to <see cref="Release"/>.
+    /// Opens a snapshot as a self-contained file (see <see cref="ExpandedSnapshot"/>), and protects it from deletion until the matching
+    /// call to <see cref="Release"/>.
     /// </summary>
     public IFile Open(SnapshotFile snapshot)
     {
@@ -225,7 +235,10 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
             ? index
             : null;
 
-    /// <summary>Returns false if a file is held. Otherwise the snapshot is renamed, or <paramref name="newer"/> outdates it.</summary>
+    /// <summary>
+    /// Returns false if another process has locked a file. Otherwise the snapshot was renamed, or <paramref name="newer"/> is the snapshot
+    /// that makes it obsolete.
+    /// </summary>
     private bool TryRenameUnlessObsolete(SnapshotFile snapshot, string tempPath, out SnapshotFile? newer)
     {
         lock (_gate)
@@ -277,7 +290,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         if (GetPath(reader.Header.Metadata.Index) != path)
             throw reader.Damaged($"its name does not match its content, which ends at entry {reader.Header.Metadata.Index}");
 
-        // The values of a format 1 snapshot are copied into new files, so first delete any earlier copy.
+        // The values of a self-contained snapshot are copied into new value files, so first delete any earlier copy.
         if (!reader.Header.HasReferences && SkippedDamage is null) values?.Files.DeleteUnopened();
         IStateRestore restore = beginRestore();
         try

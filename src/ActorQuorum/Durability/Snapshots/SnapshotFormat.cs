@@ -1,6 +1,9 @@
 namespace ActorQuorum.Durability.Snapshots;
 
-/// <summary>The constants of the snapshot format (docs/internals/formats.md, "A snapshot").</summary>
+/// <summary>
+/// The constants of the snapshot file format: a header, checksummed blocks of state, a trailer, zero padding and a SHA-256 hash
+/// (docs/internals/formats.md, "A snapshot").
+/// </summary>
 internal static class SnapshotFormat
 {
     /// <summary>The size of a block's length and CRC.</summary>

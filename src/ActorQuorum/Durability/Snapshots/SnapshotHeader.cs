@@ -21,7 +21,7 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
     /// <summary>The size of the fields before the metadata.</summary>
     public const int FixedBytes = 40;
 
-    /// <summary>The maximum header size, which leaves room for thousands of members.</summary>
+    /// <summary>The maximum header size, which is enough for thousands of members.</summary>
     public const int MaxBytes = 1 << 20;
 
     private const int CrcBytes = sizeof(uint);
@@ -56,13 +56,14 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
     }
 
     /// <summary>Reads the header. Also returns its raw bytes, which are needed to compute the file's hash.</summary>
-    /// <exception cref="SnapshotDamagedException">The file is not a snapshot, or its header is damaged.</exception>
+    /// <exception cref="SnapshotDamagedException">The file is not a snapshot, or its header is corrupt.</exception>
     /// <exception cref="NewerFormatException">A newer version wrote the snapshot.</exception>
     public static SnapshotHeader Read(IFile file, string path, out byte[] bytes)
     {
         Span<byte> start = stackalloc byte[FixedBytes];
         if (file.Read(0, start) < start.Length || !start.StartsWith(Magic))
         {
+            // The magic numbers of gzip, ZIP and Zstandard.
             var isArchive = start is [0x1f, 0x8b, ..] or [(byte)'P', (byte)'K', 3, 4, ..] or [0x28, 0xb5, 0x2f, 0xfd, ..];
             throw isArchive
                 ? new SnapshotRefusedException(path, "it is compressed. Unpack it first")
@@ -81,7 +82,7 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
             || Crc32C.Append(0, header[..^CrcBytes]) != BinaryPrimitives.ReadUInt32LittleEndian(header[^CrcBytes..]))
             throw new SnapshotDamagedException(path, 0, "the checksum of its header does not match");
 
-        // Check the version only after the checksum, so that damage is not mistaken for a newer format. Every format version must
+        // Check the version only after the checksum, so that corruption is not mistaken for a newer format. Every format version must
         // therefore keep the magic number, version and length at the same offsets, and the checksum in the header's last four bytes.
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(header[8..]);
         if (version is not (FormatVersion or FormatWithReferences))

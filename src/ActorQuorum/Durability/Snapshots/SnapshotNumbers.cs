@@ -3,7 +3,10 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Durability.Snapshots;
 
-/// <summary>Reads and writes the numbers in a snapshot as <see cref="Varint"/>s. They are not negative.</summary>
+/// <summary>
+/// Extension methods with which the state machine serializes primitive values in a snapshot: non-negative numbers as a
+/// <see cref="Varint"/>, 64-bit IDs, and byte arrays.
+/// </summary>
 internal static class SnapshotNumbers
 {
     private const int MaxBytes = 9;
@@ -27,7 +30,7 @@ internal static class SnapshotNumbers
         throw source.Damaged($"a number has more than {MaxBytes} bytes");
     }
 
-    /// <summary>Writes an arbitrary 64-bit id. Zero, the most common value, takes a single byte.</summary>
+    /// <summary>Writes an arbitrary 64-bit ID. Zero, the most common value, takes a single byte.</summary>
     public static void WriteId(this ISnapshotSink sink, long id)
     {
         Span<byte> bytes = stackalloc byte[1 + sizeof(long)];

@@ -34,7 +34,9 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
 
     public long FileBytes => _file.Length;
 
-    /// <summary>Called with the size of each block before it is written. It throws if the disk must keep that room.</summary>
+    /// <summary>
+    /// Called with the size of each block before it is written. The callback throws if the write would use reserved disk space.
+    /// </summary>
     public Action<long>? RequireRoom { get; set; }
 
     /// <summary>The SHA-256 hash of the file, available after <see cref="Complete"/>.</summary>

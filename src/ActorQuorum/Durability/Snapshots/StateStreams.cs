@@ -3,7 +3,8 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Snapshots;
 
-// All that snapshots know about a state machine: a capture writes its state to a sink, and a restore reads it from a source.
+// The interfaces between the snapshot files and the state machine. An IStateCapture serializes a state to an ISnapshotSink, and an
+// IStateRestore deserializes it from an ISnapshotSource.
 
 /// <summary>
 /// A point-in-time state that can be written to a snapshot while commands are being applied. Compacted versions stay in memory until the
@@ -14,10 +15,12 @@ internal interface IStateCapture : IDisposable
     /// <summary>Whether the state has values on the disk, and its feature level allows a snapshot to refer to them.</summary>
     bool AllowsReferences { get; }
 
-    /// <summary>About how much it has written to index files.</summary>
+    /// <summary>
+    /// The approximate number of bytes that the capture has flushed to SSTables, in addition to what it wrote to the sink.
+    /// </summary>
     long IndexBytes => 0;
 
-    /// <summary>Called in the UpkeepActor if this state has become the node's newest snapshot.</summary>
+    /// <summary>Called in the <see cref="UpkeepActor"/> when this state has been committed as the node's newest snapshot.</summary>
     void OnPlaced(SnapshotReferences references)
     {
     }
@@ -35,10 +38,13 @@ internal interface ISnapshotSink
     void Write(ReadOnlySpan<byte> bytes);
 
     /// <summary>Writes the bytes of a value, or a reference to them.</summary>
-    /// <exception cref="ValueUnavailableException">The value is damaged.</exception>
+    /// <exception cref="ValueUnavailableException">The value is corrupt.</exception>
     void WriteValue(StoredValue value) => Write(value.Read(keeps: false).Span);
 }
 
+/// <summary>
+/// Loads a state from a snapshot in two phases, so that the slow reading can run while the current state is still in use.
+/// </summary>
 internal interface IStateRestore
 {
     /// <summary>Reads the whole state, on any thread. This does not change the state machine.</summary>
@@ -63,7 +69,7 @@ internal interface ISnapshotSource
     long MaxRemainingBytes { get; }
 
     /// <summary>Fills <paramref name="into"/> with the next bytes.</summary>
-    /// <exception cref="SnapshotDamagedException">The snapshot is truncated or damaged.</exception>
+    /// <exception cref="SnapshotDamagedException">The snapshot is truncated or corrupt.</exception>
     void Read(Span<byte> into);
 
     /// <inheritdoc cref="Read"/>
@@ -74,7 +80,9 @@ internal interface ISnapshotSource
         return next;
     }
 
-    /// <summary>Skips the next value if it can be read from the disk later. Returns null if its bytes must be read now.</summary>
+    /// <summary>
+    /// Skips the next value and returns a reference to it, if it can be read from disk later. Returns null if its bytes must be read now.
+    /// </summary>
     ValueReference? ReadReference(long length) => null;
 
     /// <summary>Creates an exception for data that has a valid checksum but invalid content.</summary>

@@ -3,10 +3,13 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Snapshots;
 
 /// <summary>
-/// The bytes of a snapshot that arrives from the leader, in several <c>.part</c> files. It can be read only once, because reading deletes
-/// each part that it has passed. So the snapshot and the files that are made from it never take twice the space.
-/// This class is not thread-safe.
+/// The temporary storage of a snapshot that a follower receives from the leader, presented as one file but stored as several <c>.part</c>
+/// files.
 /// </summary>
+/// <remarks>
+/// It can be read only once, because reading deletes each part that it has passed. That way, converting the snapshot to local files never
+/// needs twice the disk space. This class is not thread-safe.
+/// </remarks>
 internal sealed class TransferFile : IFile
 {
     private readonly SnapshotFiles _snapshots;
@@ -16,7 +19,7 @@ internal sealed class TransferFile : IFile
     private IFile? _writing;
     private (string Path, IFile File)? _reading;
 
-    /// <summary>Continues after the parts that an earlier attempt has left, and deletes those of other transfers.</summary>
+    /// <summary>Resumes after the parts that an earlier attempt has left, and deletes those of other transfers.</summary>
     public TransferFile(SnapshotFiles snapshots, ulong transfer, long partBytes)
     {
         (_snapshots, _transfer, _partBytes) = (snapshots, transfer, partBytes);
@@ -25,7 +28,9 @@ internal sealed class TransferFile : IFile
         for (var path = GetPath(0); existing.Remove(path); path = GetPath(Length))
         {
             using var part = Files.OpenRead(path);
-            _parts.Add((path, Length, Length += part.Length));
+            var start = Length;
+            Length += part.Length;
+            _parts.Add((path, start, Length));
         }
 
         snapshots.DeleteParts(except: _parts.Select(part => part.Path).ToHashSet());
@@ -48,7 +53,8 @@ internal sealed class TransferFile : IFile
         }
 
         _writing.Append(bytes);
-        _parts[^1] = _parts[^1] with { End = Length += bytes.Length };
+        Length += bytes.Length;
+        _parts[^1] = _parts[^1] with { End = Length };
     }
 
     public void Flush() => _writing!.Flush();

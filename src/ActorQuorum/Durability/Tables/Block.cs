@@ -5,19 +5,27 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Durability.Tables;
 
-/// <summary>The place of a block. Its parent has its checksum, so a misplaced block counts as damaged.</summary>
+/// <summary>
+/// The location and checksum of a block in an SSTable. The checksum is stored in the parent block, so a misplaced block is detected as
+/// corrupt.
+/// </summary>
 internal readonly record struct BlockAddress(long Offset, int Length, uint Crc)
 {
     public static BlockAddress Read(ref RowReader row) => new(row.Number(), (int)row.Number(), row.Checksum());
 }
 
-/// <summary>
-/// A verified block of a sorted table (docs/internals/formats.md, "An index file"). Rows are ordered by ascending key, and then by
-/// descending revision. Each key omits what it shares with the first one, so any row can be read without those before it.
-/// </summary>
+/// <summary>A view of one verified node of a <see cref="Table"/>, the on-disk B-tree inside an SSTable.</summary>
+/// <remarks>
+/// A block holds its rows, their offsets for binary search, and a trailer. Rows are ordered by ascending key, and then by descending
+/// revision. Keys are prefix-compressed against the block's first key, so any row can be decoded without those before it
+/// (docs/internals/formats.md, "An SSTable").
+/// </remarks>
 internal readonly ref struct Block
 {
-    /// <summary>The end of the first row (4), the number of rows (2) and the level (1).</summary>
+    /// <summary>
+    /// The size of the trailer: the end offset of the first row (4 bytes), the number of rows (2) and the tree level (1), which is 0 for a
+    /// leaf.
+    /// </summary>
     public const int TrailerBytes = 7;
 
     private readonly ReadOnlySpan<byte> _bytes;
@@ -38,7 +46,7 @@ internal readonly ref struct Block
 
     public bool IsLeaf => _bytes[^1] == 0;
 
-    /// <summary>Returns the number of rows before a position.</summary>
+    /// <summary>Returns the number of rows that sort before the given key and revision, by binary search.</summary>
     public int CountBefore(ReadOnlySpan<byte> key, long revision)
     {
         var common = key.CommonPrefixLength(_firstKey);
@@ -74,8 +82,12 @@ internal readonly ref struct Block
         new(at == 0 ? _bytes : _bytes[(_firstEnd + BinaryPrimitives.ReadUInt16LittleEndian(_starts[(sizeof(ushort) * (at - 1))..]))..]);
 }
 
+/// <summary>One row of a <see cref="Block"/>: its key, its revision, and a reader for its other fields.</summary>
 internal ref struct Row
 {
+    /// <summary>
+    /// The part of the key that is shared with the block's first key. The full key is this prefix followed by <see cref="Suffix"/>.
+    /// </summary>
     public ReadOnlySpan<byte> Prefix;
     public ReadOnlySpan<byte> Suffix;
     public long Revision;
@@ -86,7 +98,10 @@ internal ref struct Row
     public readonly bool HasKey(ReadOnlySpan<byte> key) => key.StartsWith(Prefix) && key[Prefix.Length..].SequenceEqual(Suffix);
 }
 
-/// <summary>Reads what <see cref="RowWriter"/> has written.</summary>
+/// <summary>
+/// Decodes the fields that <see cref="RowWriter"/> has written: varints, zigzag-encoded signed numbers, checksums and length-prefixed
+/// bytes.
+/// </summary>
 internal ref struct RowReader(ReadOnlySpan<byte> bytes)
 {
     private readonly ReadOnlySpan<byte> _bytes = bytes;
@@ -115,6 +130,7 @@ internal ref struct RowReader(ReadOnlySpan<byte> bytes)
     }
 }
 
+/// <summary>Encodes the fields of a row, for <see cref="RowReader"/> to decode.</summary>
 internal static class RowWriter
 {
     public static void Number(this ArrayBufferWriter<byte> row, long number) =>

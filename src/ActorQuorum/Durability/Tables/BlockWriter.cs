@@ -4,8 +4,11 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Tables;
 
-/// <summary>Appends the blocks of several tables to a new index file. It throws <see cref="DiskFullException"/> at the reserve.</summary>
-/// <param name="store">Gets the file.</param>
+/// <summary>
+/// Buffers and appends blocks to a new SSTable file, which can hold several tables that each have a <see cref="TableWriter"/>. It throws
+/// <see cref="DiskFullException"/> rather than use the disk's reserved space.
+/// </summary>
+/// <param name="store">The store in which the file is created.</param>
 /// <param name="keptFreeBytes">The space to leave on the disk, besides the reserve.</param>
 internal sealed class BlockWriter(ValueStore store, long keptFreeBytes)
 {

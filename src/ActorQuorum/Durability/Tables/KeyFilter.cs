@@ -2,7 +2,10 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Tables;
 
-/// <summary>A Bloom filter for the keys of one leaf. About one absent key in a hundred passes it.</summary>
+/// <summary>
+/// The Bloom filter for the keys of one leaf block in a <see cref="Table"/>. It is stored in the parent block, so that a lookup of an
+/// absent key can usually skip reading the leaf. The false positive rate is about 1%.
+/// </summary>
 internal static class KeyFilter
 {
     private const int BitsPerKey = 10;
@@ -26,7 +29,7 @@ internal static class KeyFilter
         return bits;
     }
 
-    /// <summary>An empty filter lets every key pass.</summary>
+    /// <summary>Returns false if the key is definitely absent. An empty filter matches every key.</summary>
     public static bool MayContain(ReadOnlySpan<byte> bits, ReadOnlySpan<byte> key)
     {
         if (bits.IsEmpty) return true;

@@ -5,19 +5,26 @@ using ActorQuorum.Platform;
 namespace ActorQuorum.Durability.Tables;
 
 /// <summary>
-/// An immutable sorted table in an index file: a B-tree of <see cref="Block"/>s. A row of a branch has a lower bound for its child's rows,
-/// the child's address and its filter. Nothing is in memory except what the cache holds. Any thread can read.
+/// Reads an immutable sorted table inside an SSTable file of the key index. The table is a B-tree of <see cref="Block"/> nodes, written by
+/// <see cref="TableWriter"/>. Each row of a branch block holds a lower bound for a child's rows, the child's address, and possibly its
+/// Bloom filter.
 /// </summary>
-/// <remarks>A read throws <see cref="ValueUnavailableException"/> without a value if a block is damaged, gone or not cached.</remarks>
+/// <remarks>
+/// Blocks are loaded on demand through the store's cache, and any thread can read. A read throws <see cref="ValueUnavailableException"/> if
+/// a block is corrupt, its file was deleted, or it is not cached while disk reads are forbidden.
+/// </remarks>
 internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
 {
     /// <summary>The revision of a lower bound that comes before all rows of its key.</summary>
     public const long BeforeAll = long.MaxValue;
 
-    /// <summary>Its length is zero if the table is empty.</summary>
+    /// <summary>The address of the root block. Its length is zero if the table is empty.</summary>
     public BlockAddress Root => root;
 
-    /// <summary>Decodes the row of a key in a table with unique keys. It suits <see cref="DiskReads.TryWithout"/>.</summary>
+    /// <summary>
+    /// Looks up a key in a table with unique keys, and returns its decoded row or null. It is safe to call inside
+    /// <see cref="DiskReads.TryWithout"/>.
+    /// </summary>
     public T? Find<T>(ReadOnlySpan<byte> key, Func<Row, T> decode)
         where T : class
     {
@@ -52,13 +59,13 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
     /// <summary>Returns a cursor whose first row is the first one at or after a position.</summary>
     /// <param name="key">The key.</param>
     /// <param name="revision">The highest revision of that key.</param>
-    /// <param name="keeps">Whether to cache the blocks. A scan of the whole store would displace those that are in use.</param>
+    /// <param name="keeps">Whether to cache the blocks. Pass false for a full scan, which would evict frequently used blocks.</param>
     public Cursor Seek(ReadOnlySpan<byte> key, long revision = long.MaxValue, bool keeps = true) =>
         new(this, key, Math.Min(revision, BeforeAll - 1), keeps);
 
     /// <summary>
-    /// Reads all blocks past the cache. For each stretch of damaged blocks, it gives the last key before it and the first key after it.
-    /// Each is null if there is no such key.
+    /// Reads all blocks, bypassing the cache. For each sequence of corrupt blocks, returns the last readable key before it and the first
+    /// after it, or null where there is no such key.
     /// </summary>
     public IEnumerable<(byte[]? KeyBefore, byte[]? KeyAfter)> FindDamage()
     {
@@ -74,7 +81,7 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
         if (isInDamage) yield return (keyBefore, null);
     }
 
-    /// <summary>Reads all blocks past the cache, and decodes the rows of the intact ones.</summary>
+    /// <summary>Reads all blocks, bypassing the cache, and decodes the rows of the intact ones.</summary>
     public IEnumerable<T> ReadIntact<T>(Func<Row, T> decode)
     {
         foreach (var leaf in ListLeaves(root).OfType<byte[]>())
@@ -82,7 +89,7 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
                 yield return decode(new Block(leaf).GetRow(at));
     }
 
-    /// <summary>Gives null for a block that cannot be read, and leaves out the blocks below it.</summary>
+    /// <summary>Returns the leaves below a block in order, with a null in place of each subtree whose root cannot be read.</summary>
     private IEnumerable<byte[]?> ListLeaves(BlockAddress address)
     {
         if (address.Length == 0) return [];
@@ -107,7 +114,7 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
         return store.TryReadBlock(file, address.Offset, address.Crc, buffer.AsSpan(0, address.Length), keeps);
     }
 
-    /// <summary>Reads rows in order, and holds one block of each level.</summary>
+    /// <summary>Iterates over the rows in order, holding one block for each level of the tree.</summary>
     internal sealed class Cursor : IDisposable
     {
         private const int LargeBlockBytes = 64 << 10;

@@ -4,10 +4,12 @@ using ActorQuorum.Core;
 
 namespace ActorQuorum.Durability.Tables;
 
-/// <summary>
-/// Writes one level of a <see cref="Table"/> from sorted rows, and starts the level above it when a block is full. It holds only the
-/// current block, because a key can be as long as a request.
-/// </summary>
+/// <summary>Builds a <see cref="Table"/> (the B-tree inside an SSTable) bottom-up from sorted rows.</summary>
+/// <remarks>
+/// Each instance writes one level of the tree. When its block is full, it writes the block, and adds a row with the block's lower bound,
+/// address and Bloom filter to the writer of the level above. Only the current block is kept in memory, because a key can be as long as a
+/// whole request.
+/// </remarks>
 internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, byte level = 0)
 {
     private readonly List<ushort> _starts = [];
@@ -23,7 +25,7 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
 
     private bool IsEmpty => _rows.WrittenCount == 0;
 
-    /// <summary>The first row shares nothing, so its key follows one zero.</summary>
+    /// <summary>The key of the block's first row. It follows a single zero byte, because the first row has no shared prefix.</summary>
     private ReadOnlySpan<byte> FirstKey => new RowReader(_rows.WrittenSpan[1..]).Bytes();
 
     /// <summary>Begins a row, and returns the buffer for its fields.</summary>
@@ -53,11 +55,14 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
         return _parent?.Complete() ?? last;
     }
 
-    /// <summary>The first row does not count, so a branch has two rows however long they are. Two long rows do not share a leaf.</summary>
+    /// <summary>
+    /// Returns whether the block should end before the next row. The first row's size is not counted, so that a branch holds at least two
+    /// rows however long they are. A leaf also ends rather than hold two oversized rows.
+    /// </summary>
     private bool IsFull(int addedBytes) =>
         _rows.WrittenCount - _firstEnd >= output.BlockBytes || (level == 0 && Math.Min(addedBytes, _firstEnd) >= output.BlockBytes);
 
-    /// <summary>Returns the number of bytes that a key shares with the last one.</summary>
+    /// <summary>Returns the length of the prefix that a key shares with the previous row's key, and checks their order.</summary>
     private int CompareWithLast(ReadOnlySpan<byte> key)
     {
         var row = new RowReader(_rows.WrittenSpan[_lastStart..]);
@@ -74,7 +79,7 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
         return shared + key[shared..].CommonPrefixLength(suffix);
     }
 
-    /// <summary>A leaf's bound is the shortest key that separates it from the previous leaf.</summary>
+    /// <summary>Begins a block. A leaf's lower bound is shortened to the shortest key that separates it from the previous leaf.</summary>
     private ArrayBufferWriter<byte> AddFirst(ReadOnlySpan<byte> key, long revision, int sharedWithLast)
     {
         var isShortened = level == 0 && sharedWithLast < key.Length;
@@ -88,7 +93,7 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
         if (hasFilter) _hashes.Add(KeyFilter.Hash(key));
         _lastStart = _rows.WrittenCount;
 
-        // A buffer that had to grow after a long key would double its size.
+        // Reserve space for the row's fields now, because growing the buffer after a long key would double its size.
         _rows.GetSpan(key.Length - shared + output.BlockBytes);
         _rows.Number(shared);
         _rows.Bytes(key[shared..]);
@@ -108,7 +113,7 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
         return output.Add(_rows.WrittenSpan);
     }
 
-    /// <summary>Ends the block that was just written.</summary>
+    /// <summary>Adds the block that was just written to the level above, and resets this writer for the next block.</summary>
     private void AddToParent(BlockAddress child)
     {
         _parent ??= new(output, hasFilter: false, (byte)(level + 1));

@@ -1,9 +1,13 @@
 namespace ActorQuorum.Durability.Values;
 
-/// <summary>The values that wait for a copy from another member, and the files that should be checked. Any thread can use it.</summary>
+/// <summary>
+/// The repair queue of a <see cref="ValueStore"/>: corrupt values that wait for a copy from another member, and files that should be
+/// checked for more corruption. Readers and the scrubber add to it, and <see cref="ValueHealer"/> completes the repairs. This class is
+/// thread-safe.
+/// </summary>
 internal sealed class DamagedValues
 {
-    /// <summary>Further reports are dropped. The check of their file finds them again.</summary>
+    /// <summary>The capacity of the queue. Further reports are dropped, and the scan of their file finds them again.</summary>
     public const int MaxCount = 4096;
 
     private readonly Lock _gate = new();
@@ -22,10 +26,13 @@ internal sealed class DamagedValues
         }
     }
 
-    /// <summary>How often a damaged value was found, and how often one was healed.</summary>
+    /// <summary>How many times a corrupt value was found, and how many times one was repaired.</summary>
     public (long Found, long Healed) Totals => (Volatile.Read(ref _found), Volatile.Read(ref _healed));
 
-    /// <summary>Returns a task that ends with true when the value is healed, and with false if no member can supply it.</summary>
+    /// <summary>
+    /// Queues a corrupt value. The task completes with true when it is repaired, and with false if no member can supply it or the queue is
+    /// full.
+    /// </summary>
     public Task<bool> Report(StoredValue value)
     {
         lock (_gate)
@@ -59,7 +66,7 @@ internal sealed class DamagedValues
         }
     }
 
-    /// <summary>Asks for a check of the file with this location, because damage rarely stays within one value.</summary>
+    /// <summary>Requests a scan of the file that contains this location, because corruption is rarely confined to one value.</summary>
     public void Suspect(long location)
     {
         lock (_gate) _suspects.Add(ValueFiles.GetNumber(location));

@@ -2,13 +2,16 @@ using ActorQuorum.Platform.Turns;
 
 namespace ActorQuorum.Durability.Values;
 
-/// <summary>
-/// Keeps a shared thread from waiting for the disk. Within the scope, reading a value that is not cached throws, and the caller repeats
-/// its work on a thread that may wait. So no operation needs a separate pass to find the values that it will read.
-/// </summary>
+/// <summary>A thread-local scope that keeps a shared thread, such as the node's event loop, from blocking on disk reads.</summary>
+/// <remarks>
+/// Work first runs optimistically inside the scope, where reading an uncached value or index block throws. The caller then retries the work
+/// on a thread that may block. This way, no operation needs a separate pass to find out which values it will read.
+/// </remarks>
 internal readonly ref struct DiskReads
 {
-    /// <summary>Reading this many blocks of the index takes milliseconds, even if they are cached.</summary>
+    /// <summary>
+    /// The most index blocks that work inside the scope may read, because this many take milliseconds even if they are cached.
+    /// </summary>
     private const int MaxBlocks = 4096;
 
     [ThreadStatic]
@@ -17,14 +20,18 @@ internal readonly ref struct DiskReads
     [ThreadStatic]
     private static int t_blocks;
 
-    /// <summary>Null unless <see cref="TryWithout"/> is running.</summary>
+    /// <summary>Whether the current read has missed the cache. Null unless <see cref="TryWithout"/> is running.</summary>
     [ThreadStatic]
     private static bool? t_hasMissed;
 
     private readonly bool _wereForbidden;
 
-    private DiskReads(bool areForbidden) =>
-        (_wereForbidden, t_areForbidden, t_blocks) = (t_areForbidden, areForbidden, t_areForbidden ? t_blocks : 0);
+    private DiskReads(bool areForbidden)
+    {
+        _wereForbidden = t_areForbidden;
+        t_areForbidden = areForbidden;
+        if (!_wereForbidden) t_blocks = 0;
+    }
 
     public static bool AreForbidden => t_areForbidden;
 
@@ -33,8 +40,8 @@ internal readonly ref struct DiskReads
     public static DiskReads Forbid(bool areForbidden = true) => new(areForbidden);
 
     /// <summary>
-    /// Runs a read without the disk, and without an exception for a miss. The read gets zeros for each value that is not cached, and its
-    /// result is then dropped. So it must not keep or share anything that it builds.
+    /// Runs a read with disk access forbidden, and without the cost of an exception for a cache miss. The read gets zeros for each uncached
+    /// value, and its result is then discarded, so it must not keep or share anything that it builds.
     /// </summary>
     /// <returns>Null if a value was not cached.</returns>
     public static T? TryWithout<TState, T>(TState state, Func<TState, T> read)
@@ -49,7 +56,7 @@ internal readonly ref struct DiskReads
         }
         catch (ValueUnavailableException failure) when (failure.Problem == ValueProblem.NotCached)
         {
-            // A scan of the index cannot go on without its next block.
+            // A scan of the index throws even here, because it cannot continue without its next block.
             return null;
         }
         finally
@@ -58,7 +65,7 @@ internal readonly ref struct DiskReads
         }
     }
 
-    /// <summary>Reports that a value needs the disk while that is forbidden.</summary>
+    /// <summary>Reports a cache miss while disk reads are forbidden.</summary>
     /// <exception cref="ValueUnavailableException">The read does not run in <see cref="TryWithout"/>.</exception>
     public static void Miss(StoredValue? value, Span<byte> into)
     {
@@ -67,7 +74,9 @@ internal readonly ref struct DiskReads
         into.Clear();
     }
 
-    /// <summary>Counts a block of the index. Work that reads too many is repeated on another thread, as after a miss.</summary>
+    /// <summary>
+    /// Counts an index block that was read. Work that reads too many is retried on another thread, as after a cache miss.
+    /// </summary>
     public static void CountBlock()
     {
         ReadMeter.Spend();

@@ -1,12 +1,12 @@
 namespace ActorQuorum.Durability.Values;
 
 /// <summary>
-/// The new locations of healed values. An index file never changes, so it names the damaged location until it is merged. Any thread can
-/// use this class.
+/// A forwarding table from the location of a corrupt value to the location of its repaired copy. It is needed because SSTables are
+/// immutable, and point to the corrupt location until a merge rewrites them. This class is thread-safe.
 /// </summary>
 internal sealed class HealedValues
 {
-    /// <summary>Beyond this, the node replaces its whole state instead.</summary>
+    /// <summary>The most entries. With more corrupt values, the node replaces its whole state with a snapshot instead.</summary>
     public const int MaxCount = 200_000;
 
     private readonly Lock _gate = new();
@@ -24,7 +24,7 @@ internal sealed class HealedValues
         }
     }
 
-    /// <summary>Returns the location of the newest copy, or the argument if the value was never healed.</summary>
+    /// <summary>Returns the location of the newest copy, or the argument if the value was never repaired.</summary>
     public long Resolve(long location)
     {
         if (_count == 0) return location;
@@ -33,19 +33,19 @@ internal sealed class HealedValues
         return location;
     }
 
-    /// <summary>Returns the damaged locations.</summary>
+    /// <summary>Returns the corrupt locations.</summary>
     public long[] List()
     {
         lock (_gate) return [.. _copies.Keys];
     }
 
-    /// <summary>Returns the next copy of a value, which may have been healed in turn.</summary>
+    /// <summary>Follows one forwarding step, or returns null. The copy may itself have been repaired since.</summary>
     public long? FindCopy(long location)
     {
         lock (_gate) return _copies.TryGetValue(location, out var copy) ? copy : null;
     }
 
-    /// <summary>Removes the locations in a deleted file.</summary>
+    /// <summary>Removes the entries whose corrupt location is in a file that has been deleted.</summary>
     public void Forget(int file)
     {
         lock (_gate)

@@ -1,8 +1,8 @@
 namespace ActorQuorum.Durability.Values;
 
 /// <summary>
-/// The damaged values that no member has supplied, and what they keep the state machine from doing. It has at most one item for each
-/// version in the store. Any thread can use it.
+/// The corrupt values that no member could supply, and whether they block the state machine. <see cref="ValueHealer"/> maintains the set,
+/// which is reported to the operator. It has at most one item for each version in the store. This class is thread-safe.
 /// </summary>
 internal sealed class LostValues
 {
@@ -16,14 +16,16 @@ internal sealed class LostValues
 
     public int Count => _count;
 
-    /// <summary>The entry whose effect depends on a lost value, or zero.</summary>
+    /// <summary>The index of the log entry that cannot be applied because its writes depend on a lost value, or zero.</summary>
     public long BlockedIndex
     {
         get => Volatile.Read(ref _blockedIndex);
         set => Volatile.Write(ref _blockedIndex, value);
     }
 
-    /// <summary>The entry that the leader's snapshot must include, or zero if the state machine waits for no snapshot.</summary>
+    /// <summary>
+    /// The log index that a snapshot from the leader must cover, or zero if the state machine is not waiting for a snapshot.
+    /// </summary>
     public long WantedSnapshotIndex
     {
         get => Volatile.Read(ref _wantedSnapshotIndex);
@@ -32,7 +34,11 @@ internal sealed class LostValues
 
     public void Add(StoredValue value)
     {
-        lock (_gate) (_values[value], _count) = (value.Reference!.Value.Location, _values.Count + (_values.ContainsKey(value) ? 0 : 1));
+        lock (_gate)
+        {
+            _values[value] = value.Reference!.Value.Location;
+            _count = _values.Count;
+        }
     }
 
     public void Remove(StoredValue value)

@@ -1,6 +1,9 @@
 namespace ActorQuorum.Durability.Values;
 
-/// <summary>The values that wait in memory to be written. The state machine adds them, and the disk thread writes them.</summary>
+/// <summary>
+/// The write-behind buffer of a <see cref="ValueStore"/>: large values that were applied but are not yet in a value file. The state machine
+/// adds them, and the maintenance disk thread writes them in batches. The write-ahead log keeps them durable in the meantime.
+/// </summary>
 internal sealed class NewValues(ValueWriter writer, int batchBytes)
 {
     /// <summary>The state machine pauses while this many batches are waiting.</summary>
@@ -24,8 +27,8 @@ internal sealed class NewValues(ValueWriter writer, int batchBytes)
     public bool LacksRoom => _lacksRoom;
 
     /// <summary>
-    /// Whether the state machine must pause. It continues on a full disk, because only deletes and compactions can free space there.
-    /// The cluster refuses puts in the meantime.
+    /// Whether the state machine must pause (backpressure). It continues on a full disk, because only deletes and compactions can free
+    /// space there. The cluster rejects puts in the meantime.
     /// </summary>
     public bool IsFull => SizeBytes > (long)MaxBatches * batchBytes && !_lacksRoom;
 
@@ -41,7 +44,7 @@ internal sealed class NewValues(ValueWriter writer, int batchBytes)
         }
     }
 
-    /// <summary>Writes the oldest values, and returns their size. Returns zero if there are none, or if the disk has no room.</summary>
+    /// <summary>Writes the oldest values, and returns their size. Returns zero if there are none, or if the disk is full.</summary>
     public long WriteNext()
     {
         var size = 0L;
@@ -58,7 +61,8 @@ internal sealed class NewValues(ValueWriter writer, int batchBytes)
         bool wasFull;
         lock (_gate)
         {
-            (wasFull, _lacksRoom) = (IsFull, !isWritten);
+            wasFull = IsFull;
+            _lacksRoom = !isWritten;
             for (var i = 0; isWritten && i < _batch.Count; i++) _sizeBytes -= _values.Dequeue().ValueLength;
         }
 
@@ -67,7 +71,7 @@ internal sealed class NewValues(ValueWriter writer, int batchBytes)
         return isWritten ? size : 0;
     }
 
-    /// <summary>Writes the values that are waiting now, as far as the disk has room.</summary>
+    /// <summary>Writes the values that are waiting now, as far as the disk has space.</summary>
     public void WriteAll()
     {
         for (var left = SizeBytes; left > 0 && WriteNext() is > 0 and var written;) left -= written;

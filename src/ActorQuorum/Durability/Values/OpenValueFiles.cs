@@ -3,8 +3,8 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Values;
 
 /// <summary>
-/// Opens value files for reading on demand, and closes the least recently used one at the limit. A file that is being read stays open,
-/// so the limit can be exceeded by the number of reading threads. Any thread can use this class.
+/// An LRU cache of read handles for <see cref="ValueFiles"/>, which bounds the number of file descriptors that a large store uses. A file
+/// that is being read stays open, so the limit can be exceeded by the number of reading threads. This class is thread-safe.
 /// </summary>
 internal sealed class OpenValueFiles(Func<int, IFile> open, int maxCount)
 {
@@ -19,7 +19,7 @@ internal sealed class OpenValueFiles(Func<int, IFile> open, int maxCount)
         var entry = Enter(file);
         try
         {
-            // Other files are opened and read in the meantime.
+            // Open under the entry's own lock, so that other files can be opened and read in the meantime.
             lock (entry.Opening) entry.Handle ??= open(file.Number);
             return entry.Handle.Read(offset, into);
         }
@@ -99,7 +99,7 @@ internal sealed class OpenValueFiles(Func<int, IFile> open, int maxCount)
 
     private sealed class Entry(int number)
     {
-        /// <summary>The readers, and the set itself while it contains the entry.</summary>
+        /// <summary>The reference count: one for each reader, plus one while the cache contains the entry.</summary>
         public int Users = 1;
 
         public int Number => number;

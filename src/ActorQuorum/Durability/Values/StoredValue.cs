@@ -4,7 +4,7 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Values;
 
-/// <summary>Where a value is on the disk, and what to expect there.</summary>
+/// <summary>The location, length and checksum of a value on disk, and the source that can read it.</summary>
 internal readonly record struct ValueReference(ValueSource Source, long Location, int Length, uint Crc);
 
 /// <summary>Reads the values that are not in memory.</summary>
@@ -13,29 +13,36 @@ internal abstract class ValueSource
     /// <summary>Fills <paramref name="into"/> with the value. Bytes from a file are verified. Any thread can call this.</summary>
     /// <param name="value">The value.</param>
     /// <param name="into">A buffer of the value's length.</param>
-    /// <param name="keeps">Whether to cache the value. A scan of the whole store would displace the values that are in use.</param>
+    /// <param name="keeps">Whether to cache the value. Pass false for a full scan, which would evict frequently used values.</param>
     /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
     public abstract void Read(StoredValue value, Span<byte> into, bool keeps);
 
-    /// <summary>Brings the beginnings of cached values near the processor, all at once.</summary>
+    /// <summary>Prefetches the first bytes of several cached values into the CPU cache.</summary>
     public virtual void Prefetch(ReadOnlySpan<long> locations)
     {
     }
 }
 
 /// <summary>
-/// A value that begins in memory, and can move to a file and from one file to another. Its bytes never change. One thread moves it, and
-/// any thread can read it. This is a base class, because a separate object for each value would cost a quarter more memory.
+/// The value of one version of a key, wherever it is stored. A value starts in memory. A large one is later moved to a value file, and
+/// garbage collection can move it again, but its bytes never change.
 /// </summary>
+/// <remarks>
+/// One thread moves a value, and any thread can read it. This is a base class of <see cref="KeyVersion"/> rather than a field, because a
+/// separate object for each value would cost a quarter more memory.
+/// </remarks>
 internal abstract class StoredValue
 {
     private const int PrefetchedValues = 32;
 
-    /// <summary>A value of this size keeps the array of its command, if it nearly fills it.</summary>
+    /// <summary>From this size on, a value that nearly fills its command's array keeps that array instead of being copied.</summary>
     private const int LargeBytes = 16 << 10;
     private const int SlackDivisor = 16;
 
-    /// <summary>The bytes, the <see cref="ValueSource"/> that has them, or the value whose bytes this one shares.</summary>
+    /// <summary>
+    /// Where the bytes are: a <c>byte[]</c>, the <see cref="ValueSource"/> that reads them from disk, or another <see cref="StoredValue"/>
+    /// whose bytes this one shares.
+    /// </summary>
     private volatile object _holder;
     private long _location;
     private uint _crc;
@@ -50,7 +57,9 @@ internal abstract class StoredValue
     /// <summary>Shares the bytes of another value, without reading them. The two then move together.</summary>
     protected StoredValue(StoredValue other) => (_holder, _start, ValueLength) = (other.Origin ?? other, other._start, other.ValueLength);
 
-    /// <summary>Each read of an index file creates new objects for the same values. This comparer recognizes them.</summary>
+    /// <summary>
+    /// Compares values by the version that they belong to, because each read of an SSTable creates new objects for the same values.
+    /// </summary>
     public static IEqualityComparer<StoredValue> Identity { get; } =
         EqualityComparer<StoredValue>.Create((left, right) => left!.IsSame(right), value => value.OwnerHash);
 
@@ -60,7 +69,7 @@ internal abstract class StoredValue
     /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
     public ReadOnlyMemory<byte> Value => Read(keeps: true);
 
-    /// <summary>The place on the disk, or null while the value is in memory.</summary>
+    /// <summary>The location on disk, or null while the value is in memory.</summary>
     public ValueReference? Reference =>
         _holder is ValueSource source ? new(source, Volatile.Read(ref _location), ValueLength, _crc) : Origin?.Reference;
 
@@ -71,10 +80,12 @@ internal abstract class StoredValue
 
     private StoredValue? Origin => _holder as StoredValue;
 
-    /// <summary>The bytes, or their source.</summary>
+    /// <summary>The byte array or the <see cref="ValueSource"/>, after following a link to a shared value.</summary>
     private object Holder => _holder is var holder && holder is StoredValue origin ? origin._holder : holder;
 
-    /// <summary>Prepares the reading of many values. Each would otherwise wait twice for the main memory.</summary>
+    /// <summary>
+    /// Prefetches values into the CPU cache before they are read. Each would otherwise stall twice, on its cache slot and on its bytes.
+    /// </summary>
     public static void Prefetch<T>(ReadOnlySpan<T> values)
         where T : StoredValue
     {
@@ -116,7 +127,7 @@ internal abstract class StoredValue
         else ((byte[])holder).AsSpan(_start, ValueLength).CopyTo(into);
     }
 
-    /// <summary>Compares the bytes, and leaves no garbage.</summary>
+    /// <summary>Compares the bytes without allocating.</summary>
     /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
     public int CompareTo(ReadOnlySpan<byte> other)
     {
@@ -133,7 +144,7 @@ internal abstract class StoredValue
         }
     }
 
-    /// <summary>Points to a copy that has been written. The bytes in memory become garbage.</summary>
+    /// <summary>Points the value to a copy that has been written to disk, and releases the bytes in memory.</summary>
     public void MoveTo(ValueSource source, long location)
     {
         var owner = Origin ?? this;
@@ -142,9 +153,11 @@ internal abstract class StoredValue
         owner._holder = source;
     }
 
-    /// <summary>Copies the bytes, unless they fill their array. A part of an array would keep the rest in memory.</summary>
+    /// <summary>
+    /// Sets the bytes. They are copied unless they (nearly) fill their array, because a slice would keep the whole array alive.
+    /// </summary>
     /// <param name="bytes">The value.</param>
-    /// <param name="sharesArray">Whether to keep a part without copying it. It must start within the first 64 KiB.</param>
+    /// <param name="sharesArray">Whether to keep a slice without copying it. It must start within the array's first 64 KiB.</param>
     protected void Initialize(ReadOnlyMemory<byte> bytes, bool sharesArray)
     {
         var slackBytes = bytes.Length < LargeBytes ? 0 : Math.Min(bytes.Length / SlackDivisor, ushort.MaxValue);

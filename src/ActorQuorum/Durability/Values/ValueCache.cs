@@ -5,13 +5,18 @@ using System.Runtime.Intrinsics.X86;
 namespace ActorQuorum.Durability.Values;
 
 /// <summary>
-/// Keeps recently written and read values, by location. They lie one after another in a ring of blocks, and the oldest block is reused
-/// when the ring is full. A value in the older half is copied forward when it is read. No object is allocated for a value, because
-/// cached objects would live just long enough to cause full garbage collections.
+/// The read cache of a <see cref="ValueStore"/>, for values and SSTable blocks, keyed by their location on disk. It allocates no object per
+/// value, because cached objects would live just long enough to cause full garbage collections.
 /// </summary>
 /// <remarks>
-/// Any thread can use the cache, and only writers wait for its lock. Each copy of a value has a position, which counts all bytes that have
-/// passed through the ring and never repeats. A reader copies the bytes, and then checks that their position is still in the ring.
+/// <list type="number">
+/// <item>Values are appended to a ring buffer of large blocks, and the oldest block is reused when the ring is full.</item>
+/// <item>A value in the older half is appended again when it is read, which approximates LRU.</item>
+/// <item>A set-associative table of slots maps each location to a <i>position</i>: an offset into the stream of all bytes ever appended,
+/// which never repeats.</item>
+/// <item>Reads are lock-free, as with a seqlock: a reader copies the bytes, and then checks that their position is still in the ring. Only
+/// writers wait for the lock.</item>
+/// </list>
 /// </remarks>
 internal sealed class ValueCache
 {
@@ -22,10 +27,10 @@ internal sealed class ValueCache
     private const int LineBytes = 64;
     private const int PrefetchedBytes = 2 * LineBytes;
 
-    /// <summary>A location can be in one of this many adjacent slots.</summary>
+    /// <summary>The associativity of the table: a location can be in any of this many adjacent slots.</summary>
     private const int Ways = 8;
 
-    /// <summary>The cache remembers one offered location for this many slots.</summary>
+    /// <summary>The admission filter of <see cref="Offer"/> has one element for this many slots.</summary>
     private const int SlotsPerOffer = 64;
 
     private readonly Lock _gate = new();
@@ -57,8 +62,8 @@ internal sealed class ValueCache
     private bool IsFull => Volatile.Read(ref _end) - Volatile.Read(ref _start) + _blockBytes > _limitBytes;
 
     /// <summary>
-    /// Uses at most twice the size of the store, and frees the oldest blocks. All that can be read then fits in the newer half, so more
-    /// room would only keep what was compacted.
+    /// Limits the ring to twice the size of the store, and frees the oldest blocks. All live data then fits in the newer half, so a larger
+    /// ring would only retain compacted values.
     /// </summary>
     public void FitTo(long storeBytes)
     {
@@ -71,7 +76,7 @@ internal sealed class ValueCache
         }
     }
 
-    /// <summary>After a miss, <paramref name="into"/> has arbitrary bytes.</summary>
+    /// <summary>Copies a cached value, or returns false. After a miss, <paramref name="into"/> contains arbitrary bytes.</summary>
     public bool TryCopy(long location, Span<byte> into)
     {
         var position = Find(location);
@@ -92,7 +97,9 @@ internal sealed class ValueCache
         }
     }
 
-    /// <summary>Asks the processor for the slots of several values, and then for their first bytes. The loads of a step overlap.</summary>
+    /// <summary>
+    /// Prefetches the slots of several values into the CPU cache, and then their first bytes, so that the memory loads overlap.
+    /// </summary>
     public unsafe void Prefetch(ReadOnlySpan<long> locations)
     {
         if (!Sse.IsSupported) return;
@@ -114,7 +121,7 @@ internal sealed class ValueCache
         }
     }
 
-    /// <summary>Ignores a value that is larger than a block: a sixteenth of the cache, and at most 2 MiB.</summary>
+    /// <summary>Caches a value, unless it is larger than a block (a sixteenth of the cache, and at most 2 MiB).</summary>
     public void Add(long location, ReadOnlySpan<byte> value)
     {
         if (value.Length > _blockBytes || _blocks.Length == 0) return;
@@ -122,8 +129,8 @@ internal sealed class ValueCache
     }
 
     /// <summary>
-    /// Like <see cref="Add"/>, for a value that is cheap to read again. A full cache takes it only if it was offered a short time ago too.
-    /// Otherwise random reads of a large store would displace the upper blocks of the index, which every read needs.
+    /// Like <see cref="Add"/>, for a value that is cheap to read again: a full cache admits it only if it was also offered recently.
+    /// Otherwise random reads of a large store would evict the upper blocks of the index, which every read needs.
     /// </summary>
     public void Offer(long location, ReadOnlySpan<byte> value)
     {
@@ -132,7 +139,7 @@ internal sealed class ValueCache
         else offered = location;
     }
 
-    /// <summary>Maps a location to a number below a count.</summary>
+    /// <summary>Hashes a location to a number below <paramref name="count"/> (Fibonacci hashing).</summary>
     private static int Spread(long location, int count) => (int)(((ulong)location * 0x9E37_79B9_7F4A_7C15 >> 32) * (ulong)count >> 32);
 
     private static Span<Slot> GetWays(Slot[] slots, long location) => slots.AsSpan(Spread(location, slots.Length) & -Ways, Ways);
@@ -151,7 +158,10 @@ internal sealed class ValueCache
         return ref oldest;
     }
 
-    /// <summary>Returns the position of a value, or zero. If a slot's position is the same twice, its location has not changed.</summary>
+    /// <summary>
+    /// Returns the position of a value, or zero. The position is read before and after the location, to detect a concurrent update of the
+    /// slot.
+    /// </summary>
     private long Find(long location)
     {
         foreach (ref var slot in GetWays(_slots, location))
@@ -165,7 +175,7 @@ internal sealed class ValueCache
 
     private ref byte[]? GetBlock(long position, out int offset)
     {
-        // Dividing 64 bits by a variable takes longer than copying a small value.
+        // Divide by a constant or in 32 bits where possible, because a general 64-bit division takes longer than copying a small value.
         var block = _blockBytes == MaxBlockBytes ? position / MaxBlockBytes : position / _blockBytes;
         var at = block <= uint.MaxValue ? (uint)block % (uint)_blocks.Length : block % _blocks.Length;
         offset = (int)(position - (block * _blockBytes));
@@ -174,7 +184,7 @@ internal sealed class ValueCache
 
     private byte[]? TakeOldestBlock()
     {
-        // Readers must see that a block is given up before its bytes change.
+        // Advance the start first, so that readers see that a block is evicted before its bytes change.
         var oldest = Interlocked.Add(ref _start, _blockBytes) - _blockBytes;
         return Interlocked.Exchange(ref GetBlock(oldest, out _), null);
     }

@@ -4,13 +4,14 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Values;
 
-/// <summary>
-/// Puts the values of a snapshot that is being written into value files. It knows a value's location before the bytes are written, so the
-/// snapshot can refer to it at once. No file that the snapshot needs is reclaimed until <see cref="Release"/>.
-/// This class is not thread-safe.
-/// </summary>
-/// <param name="store">The store that gets the files.</param>
-/// <param name="requireRoom">Called with the size of each write. It throws <see cref="DiskFullException"/> to refuse it.</param>
+/// <summary>Writes large values to new value files while a snapshot is imported, for example from the leader or from a backup.</summary>
+/// <remarks>
+/// It knows a value's location before the bytes are written, so the new snapshot can refer to the value at once. Values that existing files
+/// already hold can be shared instead of copied. None of these files is garbage collected until <see cref="Release"/>. This class is not
+/// thread-safe.
+/// </remarks>
+/// <param name="store">The store in which the files are created.</param>
+/// <param name="requireRoom">Called with the size of each write. It throws <see cref="DiskFullException"/> to reject the write.</param>
 internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
 {
     private readonly ArrayBufferWriter<byte> _buffer = new();
@@ -36,7 +37,7 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
         return reference;
     }
 
-    /// <summary>Returns true if a complete file has exactly these bytes at the reference. The file then stays.</summary>
+    /// <summary>Returns true if a sealed file already has exactly these bytes at the reference, and then pins that file.</summary>
     public bool TryShare(ValueReference known, ReadOnlySpan<byte> value)
     {
         if (known.Length != value.Length || store.Files.Find(ValueFiles.GetNumber(known.Location)) is not { } file) return false;
@@ -50,7 +51,7 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
         return isEqual;
     }
 
-    /// <summary>Keeps a complete file that the new snapshot takes over.</summary>
+    /// <summary>Pins an existing file that the new snapshot reuses.</summary>
     public void Share(ValueFile file)
     {
         if (_shared.Add(file)) store.Files.Hold(file);
@@ -65,7 +66,7 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
         _unflushedBytes = 0;
     }
 
-    /// <summary>Like <see cref="Release"/>, for the files that get no more values.</summary>
+    /// <summary>Like <see cref="Release"/>, but only for the new files that are full.</summary>
     public void ReleaseFull()
     {
         foreach (var file in _created.Where(file => file != _file)) file.State = ValueFileState.Sealed;
@@ -80,7 +81,9 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
         _file = null;
     }
 
-    /// <summary>Lets the files be reclaimed. The published state must reach all of their values that are still needed.</summary>
+    /// <summary>
+    /// Allows garbage collection of the files. All their values that are still needed must be reachable from the published state by then.
+    /// </summary>
     public void Release()
     {
         _file?.EndWriting();

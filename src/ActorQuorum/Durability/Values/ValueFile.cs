@@ -2,6 +2,7 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Values;
 
+/// <summary>The lifecycle of a <see cref="ValueFile"/>. Garbage collection considers only sealed (complete) files.</summary>
 internal enum ValueFileState
 {
     /// <summary>The file is being written, or belongs to a snapshot that is not installed yet.</summary>
@@ -13,6 +14,10 @@ internal enum ValueFileState
     Retired,
 }
 
+/// <summary>
+/// The in-memory state of one append-only file in <see cref="ValueFiles"/>. It is either a value file, which holds large values, or an
+/// SSTable of the key index (see <see cref="IsIndex"/>).
+/// </summary>
 internal sealed class ValueFile(int number)
 {
     private long _sizeBytes;
@@ -29,25 +34,25 @@ internal sealed class ValueFile(int number)
         set => _state = value;
     }
 
-    /// <summary>Whether the file holds a part of the key index instead of values.</summary>
+    /// <summary>Whether the file is an SSTable of the key index instead of a value file.</summary>
     public bool IsIndex { get; init; }
 
-    /// <summary>The cache's location for the first byte of an index file. It is negative, unlike the location of a value.</summary>
+    /// <summary>The cache key of an SSTable's first byte. It is negative, so that it cannot collide with the location of a value.</summary>
     public long CacheLocation { get; set; }
 
-    /// <summary>Whether an index file could not be read, and has not passed a check since.</summary>
+    /// <summary>Whether a read of this SSTable has failed, and the file has not passed verification since.</summary>
     public bool IsDamaged { get; set; }
 
-    /// <summary>Whether an index file refers to more damaged values than can be healed one by one.</summary>
+    /// <summary>Whether this SSTable refers to more corrupt values than can be repaired individually.</summary>
     public bool IsBeyondHealing { get; set; }
 
-    /// <summary>Whether a long read keeps an index file from being deleted.</summary>
+    /// <summary>Whether a long read has pinned this SSTable, so that it must not be deleted.</summary>
     public bool HasReaders => Volatile.Read(ref _readers) > 0;
 
     /// <summary>The handle for appending, until the file is complete. Only the writing thread uses it.</summary>
     public IFile? Writing { get; set; }
 
-    /// <summary>Whether the file did not exist at the start, or was discarded. Its values count as damaged.</summary>
+    /// <summary>Whether the file did not exist at startup, or was discarded to free space. Its values count as corrupt.</summary>
     public bool IsMissing { get; set; }
 
     /// <summary>Whether the file was deleted, or its node has stopped.</summary>
@@ -61,7 +66,10 @@ internal sealed class ValueFile(int number)
 
     public void AddReaders(int count) => Interlocked.Add(ref _readers, count);
 
-    /// <summary>Keeps the file open until <see cref="EndHold"/>, whatever its writer does meanwhile.</summary>
+    /// <summary>
+    /// Pins the file: its <see cref="State"/> is <see cref="ValueFileState.Open"/> until <see cref="EndHold"/>, whatever its writer does
+    /// meanwhile.
+    /// </summary>
     public void Hold()
     {
         Interlocked.Increment(ref _holds);

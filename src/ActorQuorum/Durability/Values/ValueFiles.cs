@@ -6,9 +6,13 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Values;
 
 /// <summary>
-/// The files that a snapshot can refer to: value files and index files (docs/internals/storage.md). They share their numbers and a bounded
-/// set of descriptors, and are only appended to. Each file has one writer, and any thread can read it.
+/// Creates, reads and deletes the append-only files of a <see cref="ValueStore"/>: value files (<c>.val</c>), which hold large values, and
+/// the SSTables of the key index (<c>.idx</c>).
 /// </summary>
+/// <remarks>
+/// Both kinds share one sequence of file numbers and a bounded set of file handles. A value's <i>location</i> is its file number in the
+/// upper 32 bits and its offset in the lower 32. Each file has one writer, and any thread can read it (docs/internals/storage.md).
+/// </remarks>
 internal sealed class ValueFiles : IDisposable
 {
     public const string Suffix = ".val";
@@ -37,7 +41,7 @@ internal sealed class ValueFiles : IDisposable
 
     public bool IsEmpty => _files.IsEmpty;
 
-    /// <summary>The value files.</summary>
+    /// <summary>The value files, without the SSTables.</summary>
     public IEnumerable<ValueFile> All => List(isIndex: false);
 
     public IEnumerable<ValueFile> Indexes => List(isIndex: true);
@@ -48,7 +52,9 @@ internal sealed class ValueFiles : IDisposable
 
     public long SizeBytes => _files.Sum(file => file.Value.SizeBytes);
 
-    /// <summary>How often a sealed file was taken back by <see cref="Hold"/>. That outdates any measurement of garbage.</summary>
+    /// <summary>
+    /// How many times <see cref="Hold"/> has pinned a sealed file. A change invalidates any earlier measurement of garbage.
+    /// </summary>
     public long HoldCount { get; private set; }
 
     public static long ToLocation(int number, long offset) => ((long)number << 32) | offset;
@@ -68,22 +74,30 @@ internal sealed class ValueFiles : IDisposable
 
     public string Describe(long location) => $"{GetPath(GetNumber(location))} at offset {(uint)location}";
 
-    /// <summary>The directory is created with its first file, so this asks for the space of the data directory.</summary>
+    /// <summary>
+    /// Returns the free disk space. It queries the parent directory, because this one is created only with its first file.
+    /// </summary>
     public long GetFreeBytes() => _fileSystem.GetFreeBytes(Path.GetDirectoryName(_directory)!);
 
-    /// <summary>Makes the deletions durable. The directory is created with its first file.</summary>
+    /// <summary>
+    /// Makes deletions durable. It does nothing before the first file is created, because the directory does not exist until then.
+    /// </summary>
     public void FlushDirectory()
     {
         if (Volatile.Read(ref _lastNumber) > 0) _fileSystem.FlushDirectory(_directory);
     }
 
-    /// <summary>Lists the numbers of the files in the directory. It includes those that another program keeps from being deleted.</summary>
+    /// <summary>
+    /// Lists the numbers of the files on disk, including those that could not be deleted because another process has them open.
+    /// </summary>
     public IEnumerable<int> ListDirectory() => _fileSystem.ListIfExists(_directory).Select(ParseNumber).OfType<int>();
 
-    /// <summary>Adds a file that a snapshot refers to. Returns false if it is missing, or ends before the value does.</summary>
+    /// <summary>
+    /// Registers the file of a value that a snapshot refers to. Returns false if the file is missing, or ends before the value does.
+    /// </summary>
     public bool Open(long location, int length) => (uint)location + (long)length <= Open(GetNumber(location), isIndex: false).SizeBytes;
 
-    /// <summary>Adds an index file that a snapshot refers to. It counts as damaged if it is missing or too short.</summary>
+    /// <summary>Registers an SSTable that a snapshot refers to. It is marked as corrupt if it is missing or too short.</summary>
     public ValueFile OpenIndex(int number, long sizeBytes)
     {
         if (Find(number) is { } known) return known;
@@ -146,7 +160,7 @@ internal sealed class ValueFiles : IDisposable
         }
     }
 
-    /// <summary>Reads and verifies a small value if that needs no wait: its file is open, and the system has cached its bytes.</summary>
+    /// <summary>Reads and verifies a small value if that cannot block: its file is open, and its bytes are in the OS page cache.</summary>
     public bool TryReadAtOnce(int number, long offset, uint crc, Span<byte> into) =>
         into.Length <= MemoryBudget.SmallBytes && _open.TryReadAtOnce(number, offset, into) && Crc32C.Append(0, into) == crc;
 
@@ -158,7 +172,7 @@ internal sealed class ValueFiles : IDisposable
         if (!file.IsMissing) Leftovers.Delete(GetPath(file.Number, file.IsIndex));
     }
 
-    /// <summary>Deletes a file whose values are still in use, to make room for a snapshot that replaces them.</summary>
+    /// <summary>Deletes a file whose values are still in use, to free space for a snapshot that replaces them.</summary>
     public void Discard(ValueFile file)
     {
         Discarding?.Invoke(file.Number);

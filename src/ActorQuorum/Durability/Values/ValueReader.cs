@@ -4,22 +4,31 @@ using ActorQuorum.Platform.Turns;
 
 namespace ActorQuorum.Durability.Values;
 
-/// <summary>Runs the reads of clients, so that none of them waits for the disk on a shared thread, or keeps one for long.</summary>
+/// <summary>Runs clients' reads of the store, so that no read blocks a shared thread on the disk or occupies it for long.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item>A read is first tried on the caller's thread, with disk access forbidden and a limit on its work.</item>
+/// <item>If it misses the cache or exceeds the limit, it is run again on a reader thread of <see cref="ReadLanes"/>.</item>
+/// <item>If it meets a corrupt value, it waits for the repair from another member, and is retried.</item>
+/// </list>
+/// </remarks>
 /// <param name="store">Null if all values are in memory.</param>
 /// <param name="time">The node's clock.</param>
-/// <param name="timeout">How long a read waits for damaged values to be healed.</param>
+/// <param name="timeout">How long a read waits for corrupt values to be repaired.</param>
 internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan timeout)
 {
     private readonly ReaderThreads _streams = new(ReadLanes.DefaultLongSlots);
 
-    /// <summary>Runs each read on its caller's thread, as the simulator needs it.</summary>
+    /// <summary>A reader that runs each read on its caller's thread, for the deterministic simulator.</summary>
     public static ValueReader Direct { get; } = new(null, TimeProvider.System, TimeSpan.Zero) { Lanes = null };
 
     public ReadLanes? Lanes { get; init; } = new(time, ReadLanes.DefaultLongSlots);
 
-    /// <summary>Runs the first piece of a read on this thread.</summary>
-    /// <remarks>The read must suit <see cref="DiskReads.TryWithout"/>.</remarks>
-    /// <returns>Null if the read needs the disk, or more steps. It then has at least <paramref name="steps"/>.</returns>
+    /// <summary>Tries a read on this thread.</summary>
+    /// <remarks>The read must meet the requirements of <see cref="DiskReads.TryWithout"/>.</remarks>
+    /// <returns>
+    /// Null if the read needs the disk or is too long. <paramref name="steps"/> is then a lower bound for its amount of work.
+    /// </returns>
     public static T? TryAtOnce<TState, T>(TState state, Func<TState, T> read, out long steps)
         where T : class
     {
@@ -36,18 +45,18 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
         }
     }
 
-    /// <summary>Runs a read at once if it is short and its values are cached, and otherwise again on another thread.</summary>
-    /// <remarks>The read must suit <see cref="DiskReads.TryWithout"/>.</remarks>
     /// <inheritdoc cref="RetryAsync"/>
+    /// <summary>Runs a read at once if it is short and its values are cached, and otherwise again on another thread.</summary>
+    /// <remarks>The read must meet the requirements of <see cref="DiskReads.TryWithout"/>.</remarks>
     public ValueTask<T> RunAsync<TState, T>(TState state, Func<TState, T> read, ReadTurn turn)
         where T : class =>
         Lanes is null ? new(read(state))
         : TryAtOnce(state, read, out var steps) is { } result ? new(result)
         : new(RunOnThreadAsync(state, read, turn with { Steps = steps }));
 
-    /// <summary>Repeats a read whenever a damaged value that it needs has been healed.</summary>
+    /// <summary>Runs a read, and retries it whenever a corrupt value that it needs has been repaired.</summary>
     /// <exception cref="ValueUnavailableException">A value has been compacted, or no member can supply it.</exception>
-    /// <exception cref="QuorumException">A value was not healed in time.</exception>
+    /// <exception cref="QuorumException">A value was not repaired in time, or the key index is corrupt.</exception>
     public async Task<T> RetryAsync<T>(Func<Task<T>> read, CancellationToken cancellationToken)
     {
         var startedAt = time.GetTimestamp();
@@ -67,7 +76,7 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
                 if (left <= TimeSpan.Zero || store.Damaged.Count == DamagedValues.MaxCount) throw TimedOut(e);
                 try
                 {
-                    // If the value is no longer waiting, it was healed or given up just now. Another read shows which.
+                    // If the value is no longer queued, its repair has just succeeded or failed. The next read shows which.
                     var healing = store.Damaged.Find(value) ?? Task.FromResult(true);
                     if (!await healing.WaitAsync(left, time, cancellationToken).ConfigureAwait(false)) throw;
                 }

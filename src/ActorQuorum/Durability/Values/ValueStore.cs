@@ -3,13 +3,17 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Values;
 
 /// <summary>
-/// The values of a node that are too large to stay in memory (docs/internals/storage.md). The log remains the source of truth: a value must
-/// be durable here only before a snapshot refers to it. Any thread can read. Each file has one writer, which runs on the
-/// UpkeepActor's disk thread once the node has started.
+/// The on-disk storage behind a node's key-value store. Large values live in append-only value files, and the key index holds only
+/// references to them (key-value separation, as in WiscKey). The index's SSTables share the same directory and cache.
 /// </summary>
+/// <remarks>
+/// The write-ahead log remains the source of truth, so a value needs to be durable here only before a snapshot refers to it. Any thread can
+/// read. Each file has one writer, which runs on the disk thread of the <see cref="UpkeepActor"/> once the node has started
+/// (docs/internals/storage.md).
+/// </remarks>
 internal sealed class ValueStore : ValueSource, IDisposable
 {
-    /// <summary>Files grow with the store, to a 256th of its size, so that a large store has few of them.</summary>
+    /// <summary>New files grow with the store, to 1/256 of its size, so that a large store does not have too many files.</summary>
     private const int FilesPerStore = 256;
 
     private const long MaxFileBytes = 1L << 30;
@@ -37,13 +41,13 @@ internal sealed class ValueStore : ValueSource, IDisposable
 
     public DamagedValues Damaged { get; } = new();
 
-    /// <summary>The largest size of a new index file. It follows the size of the disk.</summary>
+    /// <summary>The maximum size of a new SSTable, which depends on the size of the disk.</summary>
     public long IndexFileBytes { get; set; }
 
-    /// <summary>The memory that merges and other writers of index files hold.</summary>
+    /// <summary>The memory that merges (LSM compactions) and other writers of SSTables currently use.</summary>
     public long UpkeepMemoryBytes => Volatile.Read(ref _upkeepMemoryBytes);
 
-    /// <summary>The damaged value without which the state machine cannot apply its next entry, or null.</summary>
+    /// <summary>The corrupt value without which the state machine cannot apply its next entry, or null.</summary>
     public StoredValue? Blocking
     {
         get => _blocking;
@@ -80,19 +84,20 @@ internal sealed class ValueStore : ValueSource, IDisposable
     public override void Prefetch(ReadOnlySpan<long> locations) => Cache.Prefetch(locations);
 
     /// <summary>Reads a value that a snapshot file refers to.</summary>
-    /// <exception cref="ValueUnavailableException">The value is damaged, or the node has stopped.</exception>
+    /// <exception cref="ValueUnavailableException">The value is corrupt, or the node has stopped.</exception>
     public void Read(long location, uint crc, Span<byte> into)
     {
         if (Files.Read(location, crc, into) is { } problem) throw Unavailable(problem, null, location);
     }
 
-    /// <summary>Reads a block of an index file. Returns false after a miss in <see cref="DiskReads.TryWithout"/>.</summary>
+    /// <summary>Reads a block of an SSTable. Returns false after a cache miss inside <see cref="DiskReads.TryWithout"/>.</summary>
     /// <exception cref="ValueUnavailableException">The block cannot be read now.</exception>
     public bool TryReadBlock(ValueFile file, long offset, uint crc, Span<byte> into, bool keeps)
     {
         DiskReads.CountBlock();
 
-        // A read that has missed a block must not find it in its second pass.
+        // After one miss, report every block as missing. A read with two passes must not find a block in the second that it missed in the
+        // first.
         if (DiskReads.HasMissed) return false;
         if (Cache.TryCopy(file.CacheLocation + offset, into)) return true;
         if (DiskReads.AreForbidden)
@@ -114,6 +119,7 @@ internal sealed class ValueStore : ValueSource, IDisposable
         return true;
     }
 
+    /// <summary>Checks that the index may write this many bytes.</summary>
     /// <exception cref="DiskFullException">Writing this many bytes would use the reserve.</exception>
     public void RequireRoom(long bytes)
     {
@@ -140,7 +146,7 @@ internal sealed class ValueStore : ValueSource, IDisposable
 /// <summary>The limits of a <see cref="ValueStore"/>.</summary>
 internal sealed record ValueStoreOptions
 {
-    /// <summary>Values up to this size stay in memory. A reference to a smaller one would save next to nothing.</summary>
+    /// <summary>Values up to this size are stored inline in the key index, because a reference to them would save almost nothing.</summary>
     public int InlineBytes { get; init; } = 64;
 
     /// <summary>New values are written when they have reached this total size, or for a snapshot.</summary>
@@ -154,28 +160,32 @@ internal sealed record ValueStoreOptions
 
     public long CacheBytes { get; init; }
 
-    /// <summary>Recent changes to keys move to an index file when they take this much memory.</summary>
+    /// <summary>The size of the memtable: recent changes to keys are flushed to an SSTable when they take this much memory.</summary>
     public long IndexMemoryBytes { get; init; } = 32L << 20;
 
-    /// <summary>The size at which a block of an index file ends. At most 64 KiB.</summary>
+    /// <summary>The target size of a block in an SSTable. At most 64 KiB.</summary>
     public int BlockBytes { get; init; } = 2 << 10;
 
     /// <summary>Values are not written if less than this would remain free on the disk.</summary>
     public long ReserveBytes { get; init; }
 
-    /// <summary>An index file ends when the rows that it must sort take this much memory.</summary>
+    /// <summary>An SSTable is ended when the rows that its writer must sort take this much memory.</summary>
     public long SortBytes => Math.Max(IndexMemoryBytes / 4, 4L * StepBytes);
 
-    /// <summary>A delete whose tombstones would take this much memory is recorded as a range instead.</summary>
+    /// <summary>A delete whose tombstones would take this much memory is recorded as a single range tombstone instead.</summary>
     public long RemovalBytes => Math.Max(1, ReserveBytes > 0 ? Math.Min(IndexMemoryBytes / 8, ReserveBytes / 2) : IndexMemoryBytes / 8);
 
-    /// <summary>The space that index files leave free. It is less than for values, because a merge frees more than it takes.</summary>
+    /// <summary>
+    /// The disk space that writing SSTables must leave free. It is less than for values, because a merge frees more than it uses.
+    /// </summary>
     public long IndexReserveBytes => ReserveBytes / 2;
 
-    /// <summary>The space that a snapshot leaves free if it lists index files.</summary>
+    /// <summary>
+    /// The disk space that writing a snapshot must leave free, if the snapshot only lists SSTables instead of containing keys.
+    /// </summary>
     public long ListReserveBytes => ReserveBytes / 4;
 
-    /// <summary>Returns the largest size of an index file: a quarter of a value file, and at most a 128th of the disk.</summary>
+    /// <summary>Returns the maximum size of an SSTable: a quarter of a value file, but at most 64 MiB and 1/128 of the disk.</summary>
     public long GetIndexFileBytes(long capacityBytes) =>
         Math.Max(8L * BlockBytes, Math.Min(Math.Min(FileBytes / 4, 64L << 20), capacityBytes / 128));
 }

@@ -1,5 +1,6 @@
 namespace ActorQuorum.Durability.Values;
 
+/// <summary>Why a value or an SSTable block could not be read from a <see cref="ValueStore"/>.</summary>
 internal enum ValueProblem
 {
     /// <summary>The value is not in the cache, and this thread must not wait for the disk.</summary>
@@ -8,15 +9,21 @@ internal enum ValueProblem
     /// <summary>The bytes on the disk are missing, or do not match their checksum.</summary>
     Damaged,
 
-    /// <summary>The store no longer has the value, and has freed its space. Only a reader with an old view can find this.</summary>
+    /// <summary>
+    /// The value was compacted and its file deleted, or the node has stopped. Only a reader with an old view of the store can encounter
+    /// this.
+    /// </summary>
     Gone,
 }
 
-/// <summary>Thrown instead of returning bytes that could be wrong, or of waiting for the disk on a thread that must not.</summary>
+/// <summary>
+/// Thrown when a value or an SSTable block cannot be read now, so that a read neither returns bytes that could be wrong nor blocks a thread
+/// that must not wait for the disk. <see cref="Problem"/> tells the caller whether to retry on another thread, wait for a repair, or fail.
+/// </summary>
 internal sealed class ValueUnavailableException(ValueProblem problem, StoredValue? value, string message) : IOException(message)
 {
     public ValueProblem Problem => problem;
 
-    /// <summary>Null for a block of an index file, and for a value of which a snapshot file knows only the location.</summary>
+    /// <summary>The affected value. Null for an SSTable block, and for a value that was read by its location alone.</summary>
     public StoredValue? Value => value;
 }

@@ -3,15 +3,25 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Values;
 
-/// <summary>Appends values to new files, and updates their locations. This class is not thread-safe.</summary>
+/// <summary>
+/// Appends batches of values to the value files of a <see cref="ValueStore"/>, and points each <see cref="StoredValue"/> to its new
+/// location. It writes new values, repaired values, and values that garbage collection moves. This class is not thread-safe.
+/// </summary>
 /// <param name="store">The store that reads the values afterwards.</param>
-/// <param name="holdsFiles">Whether full files stay <see cref="ValueFileState.Open"/> until <see cref="Release"/>.</param>
+/// <param name="holdsFiles">
+/// Whether full files stay <see cref="ValueFileState.Open"/>, and so exempt from garbage collection, until <see cref="Release"/>.
+/// </param>
 internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
 {
-    /// <summary>A flush after this many bytes is short, so the log's flush does not wait long behind it.</summary>
+    /// <summary>
+    /// The number of bytes between two flushes. It keeps each flush short, so that the write-ahead log's flush does not wait long behind
+    /// it.
+    /// </summary>
     public const int FlushBytes = 4 << 20;
 
-    /// <summary>A value of this size is written from where it is, and is cached only when it is read.</summary>
+    /// <summary>
+    /// Values from this size on are written directly instead of through the batch buffer, and are cached only when they are read.
+    /// </summary>
     private const int LargeBytes = 64 << 10;
 
     private readonly List<ValueFile> _held = [];
@@ -19,7 +29,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
     private long _fileLimit;
     private long _unflushedBytes;
 
-    /// <summary>Writes values that are in memory, or copies of stored ones. If the disk has no room, the values stay as they are.</summary>
+    /// <summary>Writes the values. Returns false, and leaves their locations unchanged, if the disk is full.</summary>
     public bool TryWrite(IReadOnlyList<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> batch, bool caches = false)
     {
         var size = batch.Sum(item => item.Bytes.Length);
@@ -61,7 +71,9 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
         if (!holdsFiles) Release();
     }
 
-    /// <summary>Lets the files be reclaimed. A view must reach all of their values that are still needed.</summary>
+    /// <summary>
+    /// Allows garbage collection of the files. All their values that are still needed must be reachable from a view of the store by then.
+    /// </summary>
     public void Release()
     {
         _file?.EndWriting();

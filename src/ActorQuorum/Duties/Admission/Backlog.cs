@@ -4,26 +4,35 @@ using ActorQuorum.StateMachine.Merges;
 
 namespace ActorQuorum.Duties.Admission;
 
-/// <summary>How far the upkeep of one member's index is behind, and which pace of writes it can take.</summary>
-/// <param name="ExcessLayers">The number of layers above the limit.</param>
-/// <param name="ExcessTrees">How many times <c>storage.index-memory</c> the unwritten changes have beyond the usual.</param>
-/// <param name="Pace">The pace.</param>
+/// <summary>
+/// How far the background maintenance of one member's key index (an LSM tree) is behind, and the write rates that the member can therefore
+/// accept. <see cref="WriteAdmission"/> uses it to throttle writers, like a write stall in RocksDB.
+/// </summary>
+/// <param name="ExcessLayers">The number of LSM layers above the limit.</param>
+/// <param name="ExcessTrees">The unflushed changes beyond one memtable, in multiples of <c>storage.index-memory</c>.</param>
+/// <param name="Pace">The rate limits for writes and deletes.</param>
 internal readonly record struct Backlog(int ExcessLayers, double ExcessTrees, WritePace Pace)
 {
-    /// <summary>A tree too many counts as much as this many layers.</summary>
+    /// <summary>One excess memtable weighs as much as this many excess layers.</summary>
     private const int LayersPerTree = 8;
 
-    /// <summary>Slowed deletes get this part of <c>storage.maintenance-rate</c>, so that upkeep frees more than they add.</summary>
+    /// <summary>
+    /// Throttled deletes get <c>storage.maintenance-rate</c> divided by this, so that maintenance frees more space than their tombstones
+    /// add.
+    /// </summary>
     private const int DeleteDivisor = 16;
 
     private const long MinDeleteRateBytes = 64 << 10;
 
-    /// <summary>Deletes need this long to use up the last room. Upkeep frees the deleted keys in the meantime.</summary>
+    /// <summary>
+    /// Deletes are throttled so that they need this long to use up the remaining disk space, during which maintenance frees the deleted
+    /// keys.
+    /// </summary>
     private const int RoomSeconds = 2;
 
     private static readonly Backlog s_none = new(0, 0, WritePace.Unlimited);
 
-    /// <summary>Each unit halves the rate of writes.</summary>
+    /// <summary>The backlog as one number. Each unit halves the allowed write rate.</summary>
     public double Size => ExcessLayers + (LayersPerTree * ExcessTrees);
 
     public static Backlog Of(Replica node)
@@ -39,7 +48,7 @@ internal readonly record struct Backlog(int ExcessLayers, double ExcessTrees, Wr
         var rate = node.Options.Log.MaintenanceRateBytes;
         var writes = backlog.Size > 0 ? Math.Max(1, (long)(rate / Math.Pow(2, backlog.Size))) : long.MaxValue;
 
-        // Tombstones take memory until they are written, and room on the disk until they are merged. A removal is a layer.
+        // Tombstones use memory until they are flushed, and disk space until they are merged. A large range delete adds a whole layer.
         var isFarBehind = trees > 0 || layers >= MergePlanner.MaxLayers;
         var deletes = isFarBehind ? Math.Max(MinDeleteRateBytes, rate / DeleteDivisor) : long.MaxValue;
         if (roomBytes is { } room) deletes = Math.Min(deletes, Math.Max(1, room / RoomSeconds));

@@ -2,10 +2,17 @@ using ActorQuorum.Requests;
 
 namespace ActorQuorum.Duties.Admission;
 
-/// <summary>Gives each request of one kind a time to pass, in the order of arrival, so that their costs stay within a rate.</summary>
-/// <param name="burst">The rate of this much time can pass at once, because waiting requests are tried only once per tick.</param>
-/// <param name="maxWaiting">Further requests are refused, so that the node still takes others.</param>
-/// <param name="maxPause">No request delays the next one by more, so that a better rate takes effect soon.</param>
+/// <summary>
+/// A leaky-bucket rate limiter for one class of write requests, used by <see cref="WriteAdmission"/>. It assigns each request an admission
+/// time in order of arrival, so that the admitted bytes stay within a rate.
+/// </summary>
+/// <param name="burst">
+/// How much unused time may accumulate as credit. A burst is needed because waiting requests are retried only once per tick.
+/// </param>
+/// <param name="maxWaiting">
+/// The most requests that may wait. Further ones are rejected, so that the node keeps capacity for other requests.
+/// </param>
+/// <param name="maxPause">The longest that one request delays the next, so that a higher rate takes effect soon.</param>
 internal sealed class PaceLane(TimeSpan burst, int maxWaiting, TimeSpan maxPause)
 {
     private readonly Dictionary<long, TimeSpan> _turns = [];
@@ -15,10 +22,13 @@ internal sealed class PaceLane(TimeSpan burst, int maxWaiting, TimeSpan maxPause
 
     public bool IsFree(TimeSpan now) => _freeAt <= now;
 
-    /// <summary>Returns the turn that a waiting request has got, or null.</summary>
+    /// <summary>Returns the admission time already assigned to a waiting request, or null.</summary>
     public TimeSpan? FindTurn(Request request) => _turns.TryGetValue(request.Id, out var turn) ? turn : null;
 
-    /// <summary>Returns the time at which a request may pass, or null if that would be too late for it.</summary>
+    /// <summary>
+    /// Assigns a request its admission time and charges its cost. Returns null if too many requests are waiting, or if that time would be
+    /// too close to the request's deadline.
+    /// </summary>
     public TimeSpan? TakeTurn(Request request, long costBytes, long bytesPerSecond, TimeSpan now)
     {
         while (_waiting.TryPeek(out var passed) && passed <= now) _waiting.Dequeue();
@@ -35,6 +45,7 @@ internal sealed class PaceLane(TimeSpan burst, int maxWaiting, TimeSpan maxPause
         return turn;
     }
 
+    /// <summary>Charges a cost by postponing the next admission.</summary>
     public void Spend(long costBytes, long bytesPerSecond, TimeSpan now)
     {
         var start = _freeAt > now - burst ? _freeAt : now - burst;

@@ -10,19 +10,30 @@ using ActorQuorum.StateMachine.Views;
 namespace ActorQuorum.Duties.Admission;
 
 /// <summary>
-/// Slows writers before the log, to the pace that the leader and a quorum can take (docs/internals/storage.md, "Slowing writers").
-/// A member with a backlog reports its pace once per tick. Locks and deletes have their own lanes, so they never wait behind other writes.
+/// Backpressure for writes: the leader throttles commands before they enter the log while the maintenance of the key index (flushes and
+/// merges of its LSM tree) falls behind.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Each member derives rate limits from its own <see cref="Backlog"/>. A follower with a backlog reports them to the leader on every
+/// tick.</item>
+/// <item>The leader applies the lowest limits among itself and the fastest followers that form a quorum with it, so a slow minority does
+/// not slow the cluster.</item>
+/// <item>Each command is classified (see <see cref="WriteClass"/>) and passes the rate limiter of its class, so that locks, deletes and
+/// lease expiries never wait behind other writes.</item>
+/// </list>
+/// See docs/internals/storage.md, "Write backpressure".
+/// </remarks>
 internal sealed class WriteAdmission : IDuty
 {
     private const long MinLockRateBytes = 64 << 10;
 
-    /// <summary>The cost of a lock's command, besides its length.</summary>
+    /// <summary>The fixed cost of a lock command, which is added to its length.</summary>
     private const int LockBytes = 250;
 
     private const string Remedy = "Raise storage.maintenance-rate or storage.index-memory, use a faster disk, or reduce the write load.";
 
-    /// <summary>A shorter backlog is normal under load, and not worth a report to the operator.</summary>
+    /// <summary>A backlog is reported to the operator only after this long, because shorter ones are normal under load.</summary>
     private static readonly TimeSpan s_settleTime = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan s_maxWritePause = TimeSpan.FromSeconds(4);
@@ -69,7 +80,10 @@ internal sealed class WriteAdmission : IDuty
     /// <summary>Whether the leader may expire more leases now.</summary>
     public bool AllowsExpiry => Pace.DeleteBytes == long.MaxValue || _expiries.IsFree(_context.Now);
 
-    /// <summary>A larger delete becomes a removal, which takes no room.</summary>
+    /// <summary>
+    /// The size above which a delete is recorded as one range tombstone instead of a tombstone for each key, so that it needs almost no
+    /// space.
+    /// </summary>
     private long RemovalBytes => _node.Store.Values?.Options.RemovalBytes ?? long.MaxValue;
 
     private Backlog Own
@@ -85,7 +99,7 @@ internal sealed class WriteAdmission : IDuty
 
     public void Tick()
     {
-        // The pace also depends on the disk, which changes without a new state.
+        // Recompute the backlog, because it also depends on free disk space, which changes independently of the published state.
         _own = default;
         foreach (var lane in (ReadOnlySpan<PaceLane>)[_writes, _locks, _deletes]) lane.ForgetEnded(_context.Now);
         if (_reports.Count > 0 || _others != WritePace.Unlimited) FindPaceOfOthers();
@@ -112,7 +126,7 @@ internal sealed class WriteAdmission : IDuty
         switch (WriteClasses.Classify(kind, message, index.Leases))
         {
             case WriteClass.Write when pace.WriteBytes < long.MaxValue:
-                // A batch that must wait is split, and each of its puts then takes a turn.
+                // A batch of puts that must wait is split, and each put is then scheduled separately.
                 if (request is { ReplyTo: BatchReply, MayBeApplied: false } && !_writes.IsFree(_context.Now)) return s_wait;
                 return Enter(_writes, request, request.GrowthBytes ?? CommandGrowth.GetMaxBytes(request.Payload), pace.WriteBytes);
             case WriteClass.Lock when pace.WriteBytes < long.MaxValue:
@@ -124,7 +138,10 @@ internal sealed class WriteAdmission : IDuty
         }
     }
 
-    /// <summary>Counts a lease for the next expiry, and returns whether that is full. Each further lease could add a layer.</summary>
+    /// <summary>
+    /// Adds a lease's keys to the cost of the expiry command being built. Returns true if the command is full, because each further lease
+    /// could add a layer to the index.
+    /// </summary>
     public bool AddToExpiry(long lease)
     {
         var index = _context.State.View.Keys;
@@ -132,6 +149,7 @@ internal sealed class WriteAdmission : IDuty
         return _expiryBytes >= RemovalBytes;
     }
 
+    /// <summary>Charges the finished expiry command to the rate limiter for expiries.</summary>
     public void EndExpiry()
     {
         var rate = Pace.DeleteBytes;
@@ -155,7 +173,10 @@ internal sealed class WriteAdmission : IDuty
         return turn is null ? s_refusal : s_wait;
     }
 
-    /// <summary>The leader and the fastest connected followers make a quorum. A follower without a recent report has no backlog.</summary>
+    /// <summary>
+    /// Computes the limits of the fastest connected followers that form a quorum with the leader. A follower without a recent report is
+    /// assumed to have no backlog.
+    /// </summary>
     private void FindPaceOfOthers()
     {
         var lifetime = _node.Options.Election.Timeout;
@@ -176,7 +197,10 @@ internal sealed class WriteAdmission : IDuty
         if (_node.GetSupportedLevel(leader) >= FeatureLevel.BoundedSteps && _node.Peers.Send(leader, pace)) _reported = pace;
     }
 
-    /// <summary>A backlog comes and goes with each merge, so the problem lasts until it has stayed away for a while.</summary>
+    /// <summary>
+    /// Publishes the backlog and raises or clears its problem. A backlog comes and goes with each merge, so the problem is cleared only
+    /// after a while without any.
+    /// </summary>
     private void Show(Backlog backlog)
     {
         var now = _context.Now;

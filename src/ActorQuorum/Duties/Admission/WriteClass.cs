@@ -7,33 +7,39 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.Duties.Admission;
 
+/// <summary>The classes of commands that <see cref="WriteAdmission"/> throttles separately when index maintenance falls behind.</summary>
 internal enum WriteClass
 {
-    /// <summary>A command that adds nothing to the index, such as a compaction.</summary>
+    /// <summary>A command that adds nothing to the index, such as a compaction. It is never throttled.</summary>
     Free,
 
     Write,
 
-    /// <summary>A new lease, or one small key of a lease that has few.</summary>
+    /// <summary>A command typical of locks and elections: a lease grant, or a put of one small key on a lease that has few keys.</summary>
     Lock,
 
     Delete,
 }
 
-/// <param name="Bytes">About the size of a command's tombstones.</param>
-/// <param name="IsOneKey">Whether it deletes a single key. That never becomes a removal, however long the key is.</param>
+/// <summary>The estimated cost of a delete to the key index.</summary>
+/// <param name="Bytes">The approximate size of the command's tombstones.</param>
+/// <param name="IsOneKey">Whether the command deletes a single key, which never becomes a range tombstone, however long the key is.</param>
 internal readonly record struct DeleteCost(long Bytes, bool IsOneKey = false);
 
-/// <summary>Sorts commands into the classes that the leader paces separately, and estimates what a delete adds to the index.</summary>
+/// <summary>
+/// Classifies commands for the leader's write throttling, and estimates how many bytes of tombstones a delete adds to the key index.
+/// </summary>
 internal static class WriteClasses
 {
     private const int MaxLockBytes = 2 << 10;
     private const int MaxLockKeys = 1024;
 
-    /// <summary>A delete of events names a key in a few bytes. Its tombstone takes about this many times as much.</summary>
+    /// <summary>
+    /// A command that deletes journal events identifies each key in a few bytes, and the key's tombstone is about this many times larger.
+    /// </summary>
     private const int TombstoneFactor = 20;
 
-    /// <summary>An index file has the key of a tombstone twice: by key, and by revision.</summary>
+    /// <summary>An SSTable stores a tombstone's key twice: once ordered by key, and once by revision.</summary>
     private const int TombstoneCopies = 2;
 
     public static WriteClass Classify(CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)
@@ -45,7 +51,10 @@ internal static class WriteClasses
         return deletes ? WriteClass.Delete : WriteClass.Free;
     }
 
-    /// <summary>Reads no file. If the size of a range is not cached, it assumes that the range has all keys.</summary>
+    /// <summary>
+    /// Estimates the cost of a delete without reading from disk. If the size of a range is not cached, the range is assumed to contain all
+    /// keys.
+    /// </summary>
     public static DeleteCost EstimateDelete(CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index)
     {
         if (kind == CommandKind.LeaseRevoke && LeaseFields.Read(request, out var fields) is null)

@@ -3,7 +3,10 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Duties.Alarms;
 
-/// <summary>Reads and changes the alarms of one type. The leader changes one at a time.</summary>
+/// <summary>
+/// Lets a background task on the leader read, activate and deactivate the replicated alarms of one type (NOSPACE or CORRUPT, as in etcd).
+/// Only one change is in flight at a time.
+/// </summary>
 internal sealed class ClusterAlarm(DutyContext context, AlarmType type)
 {
     private readonly LeaderCommand _command = new(context);

@@ -3,7 +3,11 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Alarms;
 
-/// <summary>Reports the alarm CORRUPT if it makes the cluster refuse requests. A single member that differs reports that itself.</summary>
+/// <summary>
+/// A background task that reports a problem to the operator while a CORRUPT alarm makes the whole cluster reject requests, either because
+/// no majority agrees on the data or because a client activated the alarm. The corruption of a single member is reported by that member's
+/// <see cref="StateRepair"/>.
+/// </summary>
 internal sealed class CorruptionProblem(DutyContext context) : IDuty
 {
     private static readonly NodeProblem s_activated = new(

@@ -3,7 +3,10 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Alarms;
 
-/// <summary>Reports a problem while the process has few file descriptors left for clients.</summary>
+/// <summary>
+/// A background task that reports a problem to the operator while less than a tenth of the process's file descriptor limit is left for
+/// client connections.
+/// </summary>
 internal sealed class DescriptorWatch(DutyContext context, DescriptorAccount descriptors) : IDuty
 {
     private static readonly TimeSpan s_countPeriod = TimeSpan.FromSeconds(5);

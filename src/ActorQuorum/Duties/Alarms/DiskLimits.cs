@@ -9,10 +9,23 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.Duties.Alarms;
 
 /// <summary>
-/// Keeps the store small enough for the smallest disk of the cluster (docs/reference/capacity.md, "Disk space"). Each member tells
-/// all others its <see cref="DiskGauge.LimitBytes"/>, so that a later leader also knows the limit of a member that is down.
-/// Other files on a disk lower the cluster's limit only if no majority has more room.
+/// Computes the size to which the store may grow so that it fits on the disks of all members. <see cref="SpaceAlarms"/> rejects puts above
+/// that size.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Each member periodically sends the others two limits: the store size that its disk can hold now
+/// (<see cref="DiskGauge.LimitBytes"/>), and the size that it could hold without other applications' files
+/// (<see cref="DiskGauge.WholeLimitBytes"/>). All members receive them, so that a later leader also knows the limit of a member that is
+/// down.</item>
+/// <item>The cluster's limit is at most the smallest whole-disk limit.</item>
+/// <item>A current limit lowers the cluster's limit only if no majority has more space, so other files on one member's disk do not stop
+/// writes.</item>
+/// <item>The leader reserves space for commands that are admitted but not yet applied, so that together they cannot exceed the
+/// limit.</item>
+/// </list>
+/// See docs/reference/capacity.md, "Disk space".
+/// </remarks>
 internal sealed class DiskLimits(DutyContext context)
 {
     private const int WarningPercent = 80;
@@ -31,10 +44,15 @@ internal sealed class DiskLimits(DutyContext context)
     private (MemberId Member, long Bytes, bool IsSilent) _others = (MemberId.None, long.MaxValue, false);
     private TimeSpan _nextMeasurement;
 
-    /// <summary>Whether each quorum with more room needs this node.</summary>
+    /// <summary>
+    /// Whether this node has the least space within the quorum that has the most space, so that its current limit binds the cluster.
+    /// </summary>
     private bool _isNeeded = true;
 
-    /// <summary>The admitted commands that may not be applied yet, in two groups. Each has its expected last index.</summary>
+    /// <summary>
+    /// The space reserved for admitted commands that may not be applied yet, in two generations. Each generation is released when its
+    /// expected last log index is applied.
+    /// </summary>
     private (long Bytes, long LastIndex) _older;
     private (long Bytes, long LastIndex) _newer;
 
@@ -58,7 +76,10 @@ internal sealed class DiskLimits(DutyContext context)
     /// <summary>The limit that this node's disk sets for the cluster.</summary>
     private long BindingBytes => _isNeeded ? OwnBytes : WholeBytes;
 
-    /// <summary>Holds a command back if another program has just filled the disk. A failed write to the log would stop the node.</summary>
+    /// <summary>
+    /// Delays a command until the free space has been measured again, if another application may have just filled the disk. A failed write
+    /// to the log would stop the node.
+    /// </summary>
     public Hold? HoldForMeasurement(int commandBytes)
     {
         if (_node.Disk?.IsOutdated(commandBytes) != true) return null;
@@ -66,7 +87,9 @@ internal sealed class DiskLimits(DutyContext context)
         return s_wait;
     }
 
-    /// <summary>Reserves space for a command. It waits if it would not fit together with those that are not applied yet.</summary>
+    /// <summary>
+    /// Reserves disk space for a command, or delays the command if it would not fit together with those that are not applied yet.
+    /// </summary>
     public Hold? Reserve(ReadOnlyMemory<byte> command)
     {
         var appliedIndex = context.State.AppliedIndex;
@@ -82,15 +105,18 @@ internal sealed class DiskLimits(DutyContext context)
         return null;
     }
 
-    /// <summary>Ends the reservations of commands that were refused later, and never reached the log.</summary>
+    /// <summary>
+    /// Releases all reservations once the whole log is applied, including those of commands that were rejected later and never reached the
+    /// log.
+    /// </summary>
     public void ForgetRefused()
     {
         if (context.State.AppliedIndex >= _node.View.Core.LastIndex) (_older, _newer) = (default, default);
     }
 
     /// <summary>
-    /// For the time that a member is down, its highest limit counts, because other files may have filled its disk before it was stopped. A
-    /// limit that the store had already exceeded cannot be kept, so stopping such a member ends the refusals.
+    /// Records a member's limits. While a member is down, its highest reported limit applies, because other files may have filled its disk
+    /// before it stopped. A limit that the store already exceeded is not remembered, so stopping such a member lets writes resume.
     /// </summary>
     public void OnReport(MemberId from, DiskLimit report)
     {
@@ -101,7 +127,7 @@ internal sealed class DiskLimits(DutyContext context)
         FindSmallest();
     }
 
-    /// <summary>Called once a second.</summary>
+    /// <summary>Recomputes the cluster's limit and sends this member's report where it is due. Called once a second.</summary>
     public void Update()
     {
         ForgetUnlimited();
@@ -135,7 +161,9 @@ internal sealed class DiskLimits(DutyContext context)
             + $"delete keys and compact, or enlarge that disk{(isSilent ? ", or remove that member, which is down" : "")}";
     }
 
-    /// <summary>A member without a limit reports none. So a report ends if its member stays connected, and sends no other.</summary>
+    /// <summary>
+    /// Drops the report of a member that stays connected but has stopped reporting, because a member without any limit sends no reports.
+    /// </summary>
     private void ForgetUnlimited()
     {
         foreach (var (member, report) in _reports.ToList())
@@ -163,7 +191,7 @@ internal sealed class DiskLimits(DutyContext context)
         _node.Disk?.ClusterLimitBytes = LimitBytes;
     }
 
-    /// <summary>Of the majority with the most room, the member with the least sets a limit.</summary>
+    /// <summary>Lowers the limit to the smallest current limit within the quorum that has the most space.</summary>
     private void LimitToQuorum()
     {
         var last = _node.GetVoters().Where(_node.Reaches).OrderByDescending(GetRoom).Take(_node.GetQuorumSize()).LastOrDefault();

@@ -4,10 +4,16 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Alarms;
 
-/// <summary>Reports a node's memory to the account of the process, and raises a problem while that account stays nearly full.</summary>
+/// <summary>
+/// A background task that reports this node's memory usage to the process-wide <see cref="HeapAccount"/>, which all nodes in the process
+/// share. It also adjusts the node's share of the default storage quota, and reports a problem to the operator while memory stays nearly
+/// full.
+/// </summary>
 internal sealed class HeapWatch : IDuty
 {
-    /// <summary>How long the memory must be nearly full, or no longer so, before the problem changes. Bursts are normal.</summary>
+    /// <summary>
+    /// How long a change of condition must last before the problem is raised or cleared, because short bursts are normal.
+    /// </summary>
     public static readonly TimeSpan SettleTime = TimeSpan.FromSeconds(5);
 
     private const string MoreMemory = "give the process more memory (its container's limit, or DOTNET_GCHeapHardLimit)";
@@ -18,7 +24,10 @@ internal sealed class HeapWatch : IDuty
     private TimeSpan? _differsSince;
     private bool _isRaised;
 
-    /// <summary>When the node ends, even by a failure, it leaves the account and <paramref name="pending"/> is returned.</summary>
+    /// <summary>
+    /// When the node terminates, even by a failure, its usage is removed from the heap budget and the reservations in
+    /// <paramref name="pending"/> are released.
+    /// </summary>
     public HeapWatch(DutyContext context, ActorLifetime lifetime, MemoryBudget pending)
     {
         (_context, _node, _lifetime) = (context, context.Node, lifetime);
@@ -49,11 +58,14 @@ internal sealed class HeapWatch : IDuty
         Update(FindProblem(account));
     }
 
-    /// <summary>The default quota is for the whole process. Each node keeps half of an equal part, whatever the others hold.</summary>
+    /// <summary>
+    /// Returns one node's share of the default quota, which applies to the whole process: whatever the other nodes do not use, but at least
+    /// half of an equal share.
+    /// </summary>
     public static long ShareQuota(long quotaBytes, int nodes, long othersBytes) =>
         Math.Max(quotaBytes - othersBytes, quotaBytes / (2 * nodes));
 
-    /// <summary>Large reservations are refused at three quarters of a budget.</summary>
+    /// <summary>The threshold is two thirds, so that the warning comes before large reservations are rejected at three quarters.</summary>
     private static bool IsNearlyFull(MemoryBudget budget) => budget.TakenBytes >= budget.LimitBytes / 3 * 2;
 
     private NodeProblem? FindProblem(HeapAccount account)

@@ -4,7 +4,10 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Alarms;
 
-/// <summary>Reports a machine that is too slow or too small for production, although the node still works.</summary>
+/// <summary>
+/// A background task that warns the operator when the machine is unsuitable for production although the node still works: slow disk
+/// flushes, little free disk space, or a low file descriptor limit.
+/// </summary>
 internal sealed class MachineProblems(DutyContext context) : IDuty
 {
     private const double MaxFlushP99Ms = 250;
@@ -48,7 +51,7 @@ internal sealed class MachineProblems(DutyContext context) : IDuty
         var p99Ms = 1000 * (DurationBuckets.Quantile(flushes, 0.99) ?? 0);
         Show(ProblemKind.SlowFlushes, CheckFlushes(_node.Name, flushes.Sum(), medianMs, p99Ms));
 
-        // A simulated machine is a thousand times smaller than a real one.
+        // Skip the size checks in a simulation, whose machines are a thousand times smaller than real ones.
         if (_node.Descriptors != DescriptorAccount.Process) return;
         var isNearlyFull = _node.View.Problems.Find(ProblemKind.DiskNearlyFull) is not null;
         Show(ProblemKind.SmallDisk, isNearlyFull ? null : CheckRoom(_node.Name, _node.Disk?.FreeBytes));

@@ -6,8 +6,9 @@ namespace ActorQuorum.Duties.Alarms;
 internal readonly record struct MemberLimit(MemberId Member, long Bytes);
 
 /// <summary>
-/// The smallest quotas of all members. Any member that reaches its own quota raises the NOSPACE alarm, so a journal must stay below these.
-/// The quotas travel with the reports of <see cref="DiskLimits"/>.
+/// Tracks the smallest storage quotas among all members, which arrive in the reports of <see cref="DiskLimits"/>. Any member that reaches
+/// its own quota raises the NOSPACE alarm for the cluster, so <see cref="PersistenceQuota"/> keeps Akka.Persistence journals below the
+/// smallest quota.
 /// </summary>
 internal sealed class MemberQuotas(DutyContext context)
 {
@@ -17,13 +18,13 @@ internal sealed class MemberQuotas(DutyContext context)
     private MemberLimit _othersKeys = s_none;
     private MemberLimit _othersStore = s_none;
 
-    /// <summary>The smallest <c>storage.quota</c> that counts all keys.</summary>
+    /// <summary>The smallest <c>storage.quota</c> among the members whose quota applies to all keys.</summary>
     public MemberLimit Keys => Choose(context.State.CountsAllKeys ? context.State.QuotaBytes : long.MaxValue, _othersKeys);
 
     /// <summary>The smallest <c>storage.disk-quota</c>.</summary>
     public MemberLimit Store => Choose(context.State.DiskQuotaBytes, _othersStore);
 
-    /// <summary>Returns what this member tells the others, or null if it has no limit at all.</summary>
+    /// <summary>Returns the limits that this member reports to the others, or null if it has none.</summary>
     public DiskLimit? CreateReport(long diskLimitBytes)
     {
         // The default quota of a member with a disk stops counting the keys when they move to index files.
@@ -36,7 +37,7 @@ internal sealed class MemberQuotas(DutyContext context)
 
     public void OnReport(MemberId from, DiskLimit report) => _reports[from] = report;
 
-    /// <summary>Forgets all other members, and finds the smallest quotas again.</summary>
+    /// <summary>Drops the reports of members that are not listed, and recomputes the smallest quotas.</summary>
     public void KeepOnly(IEnumerable<MemberId> members)
     {
         foreach (var member in _reports.Keys.Except(members).ToList()) _reports.Remove(member);

@@ -9,21 +9,34 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Duties.Alarms;
 
-/// <summary>Stops Akka.Persistence before the store is full, so that a growing journal leaves room for leases and locks.</summary>
+/// <summary>
+/// Admission control for Akka.Persistence on the leader. It rejects new events and snapshots before the store is full, so that a growing
+/// journal always leaves space for leases and locks. Journal writes stop at 70 % of a storage quota, 90 % of the key limit, or about 90 %
+/// of the smallest disk. Part of <see cref="SpaceAlarms"/>.
+/// </summary>
 internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
 {
-    /// <summary>The share of each quota that live data may reach. Early compaction needs some room below its own 75 %.</summary>
+    /// <summary>
+    /// The percentage of each quota that live data may reach. It is below the 75 % at which early compaction starts, so that compaction has
+    /// some headroom.
+    /// </summary>
     private const int SharePercent = 70;
 
-    /// <summary>A tenth of the disk limit is kept. Members warn at 80 %, and so before the journal stops.</summary>
+    /// <summary>A tenth of the disk limit is reserved. Members warn at 80 %, so the warning comes before journal writes stop.</summary>
     private const int KeptDiskDivisor = 10;
 
-    /// <summary>A disk starts a compaction only when there is much history. The room that is kept must hold that history.</summary>
+    /// <summary>
+    /// The minimum reserve. Low disk space triggers a compaction only when there is much history, so the reserve must be able to hold that
+    /// history.
+    /// </summary>
     private const long MinKeptDiskBytes = 48 << 20;
 
     private const int MaxKeys = SpaceAlarms.MaxKeys / 10 * 9;
 
-    /// <summary>A full journal has room for a few copies, so that projections that keep up do not block its deletes.</summary>
+    /// <summary>
+    /// The percentage of each quota available to the copies of deleted events that are retained for projections. It is slightly higher, so
+    /// that projections that keep up do not block deletes in a full journal.
+    /// </summary>
     private const int CopiesPercent = SharePercent + 2;
 
     /// <summary>The expected index of the last stamped command.</summary>
@@ -40,10 +53,12 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
         DiskWithHistory,
     }
 
-    /// <summary>The room on the smallest disk that is kept for other keys. A journal gets at least half of a tiny disk.</summary>
+    /// <summary>The space on the smallest disk that is reserved for keys outside journals. It is at most half of the disk.</summary>
     private long KeptDiskBytes => Math.Min(Math.Max(disks.LimitBytes / KeptDiskDivisor, MinKeptDiskBytes), disks.LimitBytes / 2);
 
-    /// <summary>Refuses a command that adds data to a journal. It is decoded only while space is short.</summary>
+    /// <summary>
+    /// Rejects or delays a command that adds data to a journal while space is low. The command is decoded only in that case.
+    /// </summary>
     /// <param name="command">The command.</param>
     /// <param name="isFreeing">Whether a compaction is about to free the history.</param>
     public Hold? Admit(ReadOnlyMemory<byte> command, bool isFreeing)
@@ -60,7 +75,10 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
         return new(QuorumError.NoSpace, reason, canWait);
     }
 
-    /// <summary>Tells a delete its room for the copies of projections. The commands that are not applied yet share that room.</summary>
+    /// <summary>
+    /// Adds to a journal change the number of bytes that it may use for copies of deleted events that projections have not read yet. The
+    /// available space is divided among the commands that are not applied yet.
+    /// </summary>
     public ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command)
     {
         if (command.Span is not [_, (byte)CommandKind.ChangeJournal, ..]) return command;
@@ -69,7 +87,7 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
         return JournalChange.StampRoom(command, Math.Max(0, MeasureRoom()) / pending);
     }
 
-    /// <summary>Clears the problem that a refusal has raised, once its cause has ended.</summary>
+    /// <summary>Clears the journal-full problem once its cause has ended.</summary>
     public void Update()
     {
         if (context.State.AppliedIndex >= context.Node.View.Core.LastIndex) _lastIndex = 0;
@@ -98,7 +116,7 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
         var keptBytes = KeptDiskBytes;
         if (context.State.FootprintBytes - index.Sizes.History.Sum >= disks.LimitBytes - keptBytes) return Cause.Disk;
 
-        // The journal's own history must not take all the room that is kept.
+        // The journal's own MVCC history must not use up the whole reserve.
         return disks.FootprintBytes >= disks.LimitBytes - (keptBytes / 4) ? Cause.DiskWithHistory : Cause.None;
     }
 
@@ -145,7 +163,10 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
         return false;
     }
 
-    /// <summary>A put that shortens a value passes, because earlier releases delete part of a record in this way.</summary>
+    /// <summary>
+    /// Whether a put adds data to a journal. A put that shortens a value does not count, because earlier releases delete part of a record
+    /// in this way.
+    /// </summary>
     private static bool PutGrows(ReadOnlyMemory<byte> request, IKeyReader index) =>
         PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(Horizon.JournalRoot)
         && !(put.Value.Length < DiskReads.TryWithout((index, put.Key), Find)?.ValueLength);

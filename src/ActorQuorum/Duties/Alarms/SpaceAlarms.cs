@@ -14,16 +14,27 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Duties.Alarms;
 
 /// <summary>
-/// Raises and clears the NOSPACE alarm. A member that is low on space reports this once a second, and the leader refuses commands that
-/// consume space while the reports keep arriving. A stopped member's alarm therefore clears quickly, and a healthy cluster sends nothing.
-/// If other files fill a disk while a majority has room, that member withdraws, and reports no shortage.
+/// The background task that raises and clears the NOSPACE alarm (as in etcd), and rejects commands that consume space while a disk or a
+/// quota is full.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>A member that is low on space reports this to the leader once a second. A healthy member sends no such report.</item>
+/// <item>The leader activates the alarm for that member and rejects puts, but still admits commands that free space, such as deletes and
+/// compactions.</item>
+/// <item>A report expires after five seconds, so the alarm clears by itself when the member has space again or is stopped.</item>
+/// </list>
+/// If other applications' files fill a member's disk while a majority still has space, that member drains its clients instead of reporting
+/// a shortage, and the cluster keeps accepting writes.
+/// </remarks>
 internal sealed class SpaceAlarms(DutyContext context) : IDuty
 {
     /// <summary>A command up to this size always fits into the log while space is low.</summary>
     private const int SmallCommandBytes = 64 << 10;
 
-    /// <summary>Counts have 32 bits, and pending commands can add more keys.</summary>
+    /// <summary>
+    /// The most keys that the store may hold. It is below the 32-bit limit of key counts, because pending commands can add more keys.
+    /// </summary>
     public const int MaxKeys = 2_000_000_000;
 
     private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(1);
@@ -42,7 +53,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     private TimeSpan _leaderSince;
     private bool _wasQuotaReached;
 
-    /// <summary>Whether this node's disk has room, and no member has reported a shortage.</summary>
+    /// <summary>Whether this node's disk has enough free space, no member reports a shortage, and no NOSPACE alarm is active.</summary>
     public bool HasRoom => _node.View.DiskSpace == DiskSpace.Enough && _shortages.Count == 0 && !context.State.View.Alarms.HasNoSpace;
 
     public PersistenceQuota Journals => field ??= new(context, _limits);
@@ -89,7 +100,10 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         }
     }
 
-    /// <summary>Still admits deletes, compactions and the like. If a compaction will end the shortage, other commands wait.</summary>
+    /// <summary>
+    /// While space is low, admits only commands that need no space, such as deletes and compactions. Other commands wait if a compaction
+    /// will end the shortage, and are rejected otherwise.
+    /// </summary>
     public Hold? Admit(Request request)
     {
         if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
@@ -117,17 +131,23 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             : _shortages.Count > 0 ? $"the NOSPACE alarm is active, because {Describe(_shortages.Keys.First())}"
             : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys and compact";
 
-        // The node's own upkeep can take the last room for a moment.
+        // The node's own background maintenance can briefly use the last free space, so let the command wait.
         if (disk == DiskSpace.VeryLow && _node.Disk is { IsShared: false } && !RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, reason, CanWait: true);
         return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
     }
 
-    /// <summary>A put needs a majority with room, but a delete needs only a leader with room.</summary>
+    /// <summary>
+    /// Whether another leader could accept the command. A put needs a majority with free space, but a delete needs free space only on the
+    /// leader.
+    /// </summary>
     private bool WouldSuccessorAccept(ReadOnlyMemory<byte> command) => _node.IsFullAndSpare(_node.Self)
         || (!RequestCost.NeedsSpace(command) && _node.GetVoters().Any(voter => voter != _node.Self && _node.IsFit(voter)));
 
-    /// <summary>A delete can be as long as its key. From feature level 9, deletes are paced, so they may use half the reserve.</summary>
+    /// <summary>
+    /// Whether a command fits into the disk reserve. A delete can be as long as its key. From feature level 9, deletes are throttled, so
+    /// they may use half of the reserve.
+    /// </summary>
     private bool FitsReserve(int commandBytes)
     {
         if (commandBytes <= SmallCommandBytes) return true;
@@ -136,7 +156,10 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         return commandBytes <= halfBytes && (_node.Disk?.UnspentBytes ?? long.MaxValue) - commandBytes >= halfBytes;
     }
 
-    /// <summary>Before feature level 9, each member must write the tombstones of a huge delete to an index file.</summary>
+    /// <summary>
+    /// Rejects a huge range delete whose tombstones would not fit on the disk. Before feature level 9, each member writes a tombstone for
+    /// every deleted key to an SSTable.
+    /// </summary>
     private Hold? AdmitDelete(ReadOnlyMemory<byte> command)
     {
         if (!Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.DeleteRange) return null;

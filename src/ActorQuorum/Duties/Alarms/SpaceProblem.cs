@@ -6,13 +6,14 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Duties.Alarms;
 
 /// <summary>
-/// Keeps <see cref="ProblemKind.NoSpace"/> up to date, which says why the cluster refuses puts. A member reports its own shortage. The
-/// leader also reports the causes that belong to no running member.
+/// Maintains the <see cref="ProblemKind.NoSpace"/> problem, which tells the operator why the cluster rejects puts. Each member reports its
+/// own shortage, and the leader also reports causes that no running member reports, such as an alarm that a client activated.
 /// </summary>
 internal static class SpaceProblem
 {
+    /// <summary>Sets or clears the problem.</summary>
     /// <param name="context">The node.</param>
-    /// <param name="own">The kind of space that this member lacks.</param>
+    /// <param name="own">The kind of space that this member lacks, or null.</param>
     /// <param name="fullMember">A member whose disk limit is reached, although it has reported no shortage.</param>
     public static void Update(DutyContext context, Shortage? own, MemberId? fullMember)
     {

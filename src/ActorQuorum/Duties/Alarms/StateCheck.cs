@@ -3,7 +3,10 @@ using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.Duties.Alarms;
 
-/// <summary>The leader's comparison of the voters' states at one revision.</summary>
+/// <summary>
+/// One corruption check on the leader: collects the voters' hashes of their state at the same revision, and determines which voters differ
+/// from the majority. Started by <see cref="StateChecks"/>.
+/// </summary>
 /// <remarks>The voters include the leader. The timeout is the minimum time to wait for missing replies.</remarks>
 internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollection<MemberId> voters, TimeSpan startedAt, TimeSpan timeout)
 {
@@ -26,7 +29,7 @@ internal sealed class StateCheck(long number, MemberId leader, IReadOnlyCollecti
 
     private static TimeSpan Max(TimeSpan one, TimeSpan other) => one > other ? one : other;
 
-    /// <summary>Compares the voters' hashes. A voter without a hash counts neither toward a majority nor as damaged.</summary>
+    /// <summary>Compares the voters' hashes. A voter without a hash counts neither toward a majority nor as corrupt.</summary>
     /// <param name="membership">The current members. They may have changed since the check began.</param>
     public StateVerdict Evaluate(Membership membership)
     {

@@ -8,19 +8,26 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Alarms;
 
-/// <summary>Asks the UpkeepActor to hash this node's state for the leader's check.</summary>
+/// <summary>Asks the MaintenanceActor to hash this node's state for the leader's corruption check.</summary>
 internal sealed record HashState(KeyValueView View, DigestRequest Request, MemberId Requester);
 
 /// <summary>This node's state was hashed. The hash is null if the requested revision is not available.</summary>
 internal sealed record StateHashed(MemberId Requester, long Number, ulong? Hash) : DutyMessage;
 
-/// <summary>Asks the ElectionActor to make a damaged member replace its state, provided that all voters are reachable.</summary>
+/// <summary>Asks the ElectionActor to make a corrupt member replace its state, provided that all voters are reachable.</summary>
 internal sealed record RepairMember(MemberId Member, long CheckNumber);
 
-/// <summary>
-/// Detects state corruption. The leader periodically asks all voters for a hash of their state at the same revision. A voter
-/// that differs from the majority stops serving, and receives a snapshot from the leader.
-/// </summary>
+/// <summary>The background task that detects diverged state, like etcd's periodic corruption check.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item>The leader periodically asks all voters to hash their state at the same revision.</item>
+/// <item>It compares the hashes (<see cref="StateCheck"/>), and raises the CORRUPT alarm for each voter that differs from the majority, or
+/// for the whole cluster if no majority can agree.</item>
+/// <item>A voter with an alarm stops serving clients, and replaces its state with a snapshot from the leader
+/// (<see cref="StateRepair"/>).</item>
+/// <item>While an alarm is active, checks run more often, and clear the alarms of voters that agree again.</item>
+/// </list>
+/// </remarks>
 internal sealed class StateChecks(DutyContext context, StateRepair repair) : IDuty
 {
     /// <summary>The check interval is divided by this factor while a CORRUPT alarm is active.</summary>
@@ -42,12 +49,15 @@ internal sealed class StateChecks(DutyContext context, StateRepair repair) : IDu
     /// <summary>Whether this node's state is newer than any alarm that names it.</summary>
     private bool _isStateNew = context.Node.Storage.RecoveredIndex == 0;
 
-    /// <summary>When this leader checks an alarm that it has inherited. Null after its first check.</summary>
+    /// <summary>When this leader first checks for an alarm that it inherited from an earlier leader. Null after its first check.</summary>
     private TimeSpan? _firstCheckAt;
 
     private bool _hasCheckedUpgrade;
 
-    /// <summary>Until the log held outcomes, different handlers could write different values. Revisions do not show that.</summary>
+    /// <summary>
+    /// Whether an extra check is due after an upgrade. Before <see cref="FeatureLevel.Outcomes"/>, every member ran processors
+    /// (user-defined command handlers) itself, so differing handlers could write different values at the same revisions.
+    /// </summary>
     private bool IsUpgradeUnchecked => !_hasCheckedUpgrade && !_node.Store.Processors.IsEmpty && context.IsCaughtUp
         && context.State.View.Level >= FeatureLevel.Outcomes && (_node.Storage.LastProcessIndex > 0 || _node.View.LastConditionIndex > 0);
 
@@ -92,7 +102,10 @@ internal sealed class StateChecks(DutyContext context, StateRepair repair) : IDu
         }
     }
 
-    /// <summary>An alarm stays until the next check, but a repaired member need not wait for that.</summary>
+    /// <summary>
+    /// Notifies the repair logic when this node's alarm changes. An alarm stays active until the next check, but a member that has since
+    /// been repaired ignores it.
+    /// </summary>
     private void FollowOwnAlarm()
     {
         var hasAlarm = context.State.View.Alarms.Raised.Contains(new(AlarmType.Corrupt, _node.Self.Value));
@@ -101,7 +114,10 @@ internal sealed class StateChecks(DutyContext context, StateRepair repair) : IDu
         repair.SetAccused(hasAlarm && !_isStateNew);
     }
 
-    /// <summary>Each voter knows when it last took part in a check. If one is due, a new leader first lets the members connect.</summary>
+    /// <summary>
+    /// Returns how long ago this node last took part in a check, so that elections do not postpone checks forever. The result is capped so
+    /// that a new leader waits one election timeout for members to connect.
+    /// </summary>
     private TimeSpan GetAgeAtElection()
     {
         var age = _node.Storage.Checks.GetStateAge(context.Clock.GetUtcNow());
@@ -193,13 +209,13 @@ internal sealed class StateChecks(DutyContext context, StateRepair repair) : IDu
 
         if (verdict.Damaged.Contains(_node.Self))
         {
-            // A damaged leader hands over leadership so as not to spread its state. It first waits for its own CORRUPT alarm to be
-            // raised, because the alarm makes the next leader repeat the check sooner.
+            // A corrupt leader transfers its leadership so that it does not spread its state. It first waits for its own CORRUPT alarm to
+            // be raised, because the alarm makes the next leader repeat the check sooner.
             if (_alarm.Members.Contains(_node.Self)) repair.SetAccused(true);
             return;
         }
 
-        // A member without a disk, or of an older release, loses its log in a repair. So every voter must have reported a hash.
+        // A member without a disk, or of an older release, loses its log in a repair, so repair only when every voter has reported a hash.
         if (verdict is { IsComplete: true, Damaged: [var damaged, ..] }) context.Tell(new RepairMember(damaged, check.Number));
     }
 

@@ -8,21 +8,37 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Alarms;
 
-/// <summary>Asks the UpkeepActor to save this node's state, which is then replaced by the leader's.</summary>
+/// <summary>
+/// Asks the MaintenanceActor to save a copy of this node's diverged state, and then to replace the state with the leader's.
+/// </summary>
 internal sealed record SetStateAside;
 
-/// <summary>The leader's state has replaced this node's wrong one.</summary>
+/// <summary>The leader's state has replaced this node's diverged state.</summary>
 internal sealed record StateRepaired : DutyMessage;
 
 /// <summary>
-/// Takes a member out of service while its state differs, and has it repaired (docs/internals/state-machine.md, "Members that differ").
-/// When two revisions differ, either can be the wrong one. So the members ask each other, and the majority decides.
+/// The background task that takes this member out of service while its state has diverged from that of the other members, and has the state
+/// replaced by the leader's.
 /// </summary>
+/// <remarks>
+/// Divergence is detected by the leader's periodic hash check (<see cref="StateChecks"/>), or when two members have different revisions at
+/// the same log index (<see cref="RevisionCheck"/>). In the second case either member can be wrong, so the majority decides:
+/// <list type="number">
+/// <item>The member polls the others for their applied index and revision.</item>
+/// <item>It stops serving while it contradicts a healthy leader, or while no majority can agree with it. If it is the leader, it transfers
+/// its leadership.</item>
+/// <item>If a majority disagrees with it, and the leader and a majority are still serving two seconds later, it repairs itself.</item>
+/// </list>
+/// See docs/internals/state-machine.md, "Diverged members".
+/// </remarks>
 internal sealed class StateRepair(DutyContext context) : IDuty
 {
     private static readonly TimeSpan s_askPeriod = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How long a member's answer counts. It is also the time that the others get to find that they all differ.</summary>
+    /// <summary>
+    /// How long a member's poll response stays valid. It is also the delay before a repair, in which the other members can discover that
+    /// they all differ.
+    /// </summary>
     private static readonly TimeSpan s_answerTime = TimeSpan.FromSeconds(2);
 
     private readonly Replica _node = context.Node;
@@ -30,14 +46,19 @@ internal sealed class StateRepair(DutyContext context) : IDuty
     private readonly Dictionary<MemberId, (bool IsServing, TimeSpan At)> _answers = [];
     private TimeSpan _nextAskAt;
 
-    /// <summary>Only a repair ends this, because revisions can become equal again while the keys still differ.</summary>
+    /// <summary>
+    /// When a majority first disagreed with this node. Only a repair resets it, because revisions can become equal again while the keys
+    /// still differ.
+    /// </summary>
     private TimeSpan? _outvotedAt;
 
     private bool _isAccused;
     private bool _isRepairing;
     private bool _isShown;
 
-    /// <summary>Whether the hash of this node's state has differed from the majority's.</summary>
+    /// <summary>
+    /// Records whether the leader's corruption check has found that the hash of this node's state differs from the majority's.
+    /// </summary>
     public void SetAccused(bool isAccused)
     {
         _isAccused = isAccused;
@@ -87,10 +108,13 @@ internal sealed class StateRepair(DutyContext context) : IDuty
         }
     }
 
-    /// <summary>Queries are refused when they are about to read the state.</summary>
+    /// <summary>Rejects commands while the state has diverged. Queries are checked later, just before they read the state.</summary>
     public Hold? Admit(Request request) => request.Kind == RequestKind.Command ? FindRefusal(_node, request) : null;
 
-    /// <summary>A member that differs still handles alarms. Logins and changes of members use that query.</summary>
+    /// <summary>
+    /// Returns the rejection for a request on a diverged node, or null. Alarm requests are still served, because logins and membership
+    /// changes use that query.
+    /// </summary>
     public static Hold? FindRefusal(Replica node, Request request) =>
         node.IsDivergent && request.Payload.Span is not [_, (byte)CommandKind.Alarm, ..]
             ? new(QuorumError.NoLeader, $"the state of {node.Name} differs from that of other members; use another member", CanWait: false)
@@ -104,13 +128,13 @@ internal sealed class StateRepair(DutyContext context) : IDuty
         var leader = context.Core.Leader;
         if (members.Members.IsEmpty) return;
 
-        // Members of an older release cannot be asked, and their leader's answers are what clients have seen.
+        // Members of an older release cannot be polled, so trust their leader, whose responses clients have already seen.
         if (_revisions.IsInDoubt && _node.HasOlderLeader) Repair();
         if (members.IsQuorum(member => _revisions.AgreesWith(member) == false)) _outvotedAt ??= context.Now;
         var mayBeRight = _outvotedAt is null && members.IsQuorum(member => _revisions.AgreesWith(member) != false);
         var isConfirmed = members.IsQuorum(member => member == _node.Self || _revisions.AgreesWith(member) == true);
 
-        // The report of this node's problem is what tells a leader that it may be wrong.
+        // A leader learns that it may be wrong only from the problem that this node reports.
         var contradictsLeader = IsServing(leader) && _revisions.AgreesWith(leader) == false;
         if (!mayBeRight || contradictsLeader) _revisions.IsInDoubt = true;
         else if (isConfirmed) _revisions.IsInDoubt = false;

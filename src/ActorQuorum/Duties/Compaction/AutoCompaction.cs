@@ -10,12 +10,15 @@ using ActorQuorum.StateMachine.Views;
 namespace ActorQuorum.Duties.Compaction;
 
 /// <summary>
-/// Compacts the history when it is old, or when the store nears its quota. Every node tracks the age of each revision, but only the leader
-/// proposes compactions. Nothing is proposed unless there are old revisions to remove, so the log of an idle cluster does not grow.
+/// The background task that compacts the MVCC history when it is old, like etcd's auto-compaction, or when the store nears its quota.
+/// Akka.Persistence journals have a separate, earlier compaction revision. Every node tracks the age of revisions, but only the leader
+/// proposes compactions, and only if there is something to remove, so the log of an idle cluster does not grow.
 /// </summary>
 internal sealed class AutoCompaction(DutyContext context) : IDuty
 {
-    /// <summary>Compact a journal early when this many newer keys exist. Its history then rarely reaches the index files.</summary>
+    /// <summary>
+    /// Journal history is compacted early once this many keys have been added since the change, so that it rarely gets flushed to SSTables.
+    /// </summary>
     private const int MaxNewerKeys = 10_000;
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
@@ -26,7 +29,8 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
     private (long Revision, TimeSpan SeenAt, int Keys) _journalChange;
 
     /// <summary>
-    /// A leader whose disk other files have filled is about to transfer the leadership, so it must not discard the whole cluster's history.
+    /// The revision up to which history must be compacted to free space, or zero. A leader whose disk is filled by other applications'
+    /// files returns zero, because it is about to transfer its leadership and must not discard the whole cluster's history.
     /// </summary>
     private long SurplusRevision =>
         context.Node.Disk is { IsShared: true, IsNearReserve: true } && context.Node.GetVoters().Any(context.Node.IsPeerWithFreeSpace)
@@ -49,8 +53,9 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
     }
 
     /// <summary>
-    /// A watch can start at the compacted revision, so the keys that it has deleted stay on the disk. They must go if puts are
-    /// refused, or if their tombstones have no room. A client cannot free them, because it cannot compact beyond the newest revision.
+    /// Frees the keys of a large delete that happened exactly at the compacted revision. They normally stay on disk because a watch can
+    /// start at that revision, but must go if puts are rejected or their tombstones do not fit. A client cannot free them, because it
+    /// cannot compact beyond the newest revision.
     /// </summary>
     private void CompactPastLargeDelete(KeyValueView view)
     {
@@ -60,7 +65,10 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
         _command.Send(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = view.Compacted }, Caller.Process));
     }
 
-    /// <summary>Watches get some time to read a change, unless space is short. Later changes wait for the next compaction.</summary>
+    /// <summary>
+    /// Compacts the history of journal keys after a delay that lets watches read the change, or at once if space is low. Changes made in
+    /// the meantime wait for the next compaction.
+    /// </summary>
     private void CompactJournals(JournalHistory journals, int keys)
     {
         if (_journalChange.Revision > journals.Compacted)

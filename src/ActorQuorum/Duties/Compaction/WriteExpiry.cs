@@ -5,9 +5,13 @@ using ActorQuorum.StateMachine.Writes;
 namespace ActorQuorum.Duties.Compaction;
 
 /// <summary>
-/// Expires write sessions and idempotency keys through the log. Every node notes when it had applied which index, so a new leader
-/// continues where the old one stopped. A restart loses these notes, which only delays the expiry.
+/// The background task that expires the records used to deduplicate retried writes: client write sessions and idempotency keys.
 /// </summary>
+/// <remarks>
+/// The state machine has no clock, so each record holds the log index of its last use. Every node samples which index it had applied at
+/// which time, and the leader proposes a command that deletes the records older than the index that corresponds to their lifetime. A new
+/// leader therefore continues where the old one stopped. A restart loses the samples, which only delays the expiry.
+/// </remarks>
 internal sealed class WriteExpiry(DutyContext context) : IDuty
 {
     private const int MarksPerSessionTime = 10;
@@ -25,7 +29,8 @@ internal sealed class WriteExpiry(DutyContext context) : IDuty
         var (sessionsUpTo, keysUpTo) = (sessions < 0 ? 0 : _marks[sessions].Index, keys < 0 ? 0 : _marks[keys].Index);
         _marks.RemoveRange(0, Math.Max(0, Math.Min(sessions, keys)));
 
-        // The command also seals the checksum for the state check. An idle cluster sends none once everything has expired.
+        // The command also fixes the checksum of these records that the corruption check compares. An idle cluster proposes nothing once
+        // everything has expired.
         var writes = context.State.View.Writes;
         var isDue = writes.Checksum != writes.Seal
             || (writes.OldestSessionUse > 0 && writes.OldestSessionUse <= sessionsUpTo)

@@ -8,22 +8,34 @@ using ActorQuorum.StateMachine.Auth;
 
 namespace ActorQuorum.Duties.Journals;
 
-/// <summary>Adds what the state machine cannot know to the commands of journals: the cluster, the time, and a purge's progress.</summary>
+/// <summary>
+/// The background task that completes Akka.Persistence journal commands on the leader before they enter the log, with data that the
+/// deterministic state machine cannot obtain itself. Appends get the cluster ID and the time. A purge (which erases deleted events from
+/// every member's files) gets the list of members that have not finished it, and is also rate-limited here.
+/// </summary>
 internal sealed class JournalStamps(DutyContext context, PersistenceQuota quota) : IDuty
 {
-    /// <summary>A purge rewrites the files of all users. So users other than root can begin one only this often.</summary>
+    /// <summary>
+    /// The minimum interval between purges started by users other than root, because a purge rewrites the files of all users.
+    /// </summary>
     private static readonly TimeSpan s_purgePause = TimeSpan.FromMinutes(5);
 
-    /// <summary>A waiting purge can be stamped again after each reply, so unlimited requests would multiply.</summary>
+    /// <summary>
+    /// The minimum interval between progress polls. A waiting purge can be stamped again after each reply, so without a limit the polls
+    /// would multiply.
+    /// </summary>
     private static readonly TimeSpan s_askPause = TimeSpan.FromMilliseconds(10);
 
     private readonly Dictionary<MemberId, long> _purgedRevisions = [];
     private TimeSpan _nextAsk;
 
-    /// <summary>The last purge of such a user, with the revision that the store had then.</summary>
+    /// <summary>When a user other than root last started a purge, and the store's revision at that time.</summary>
     private (TimeSpan BegunAt, long Revision)? _userPurge;
 
-    /// <summary>All purges that have waited for the pause pass together, because they are older than the first one's admission.</summary>
+    /// <summary>
+    /// Rate-limits purges by users other than root. A purge up to a revision that the last admitted purge already covers is always
+    /// admitted, so all purges that had to wait pass together.
+    /// </summary>
     public Hold? Admit(Request request)
     {
         if (request.Payload.Span is not [_, (byte)CommandKind.PurgeJournal, ..] || !context.IsLeading) return null;
@@ -52,7 +64,10 @@ internal sealed class JournalStamps(DutyContext context, PersistenceQuota quota)
         return JournalPurge.Read(request) is { Revision: > 0 } purge ? JournalPurge.AddReport(command, AskMembers(purge)) : command;
     }
 
-    /// <summary>Returns the members that have not finished. Their answers count when the client asks again.</summary>
+    /// <summary>
+    /// Returns the names of the members that have not finished a purge, and polls them. Their responses are used when the client repeats
+    /// its request.
+    /// </summary>
     private List<string> AskMembers(JournalPurge purge)
     {
         var node = context.Node;

@@ -6,8 +6,9 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.Duties.Journals;
 
 /// <summary>
-/// Keeps the repeats of a journal's writes out of the log. A repeat changes no key, but its entry would bring an erased id's bytes back
-/// into the files. The router answers a held write with its earlier result.
+/// The background task that keeps duplicates of already applied Akka.Persistence journal writes out of the leader's log. A duplicate would
+/// change no key, but its log entry would put the data of a purged persistence ID back on disk. The duplicate is held here, and the request
+/// router then responds with the original write's result.
 /// </summary>
 internal sealed class LateCopies(DutyContext context) : IDuty
 {
@@ -17,11 +18,11 @@ internal sealed class LateCopies(DutyContext context) : IDuty
     {
         if (request.Kind != RequestKind.Command || !context.IsLeading || !IsOfJournal(request.Payload)) return null;
 
-        // A new leader may not have applied the first copy yet.
+        // A new leader holds all journal writes until it has caught up, because it may not have applied the original yet.
         return context.IsCaughtUp && context.Node.Store.Retries.FindEarlierResult(request.Outgoing) is null ? null : s_wait;
     }
 
-    /// <summary>Snapshots are written in transactions.</summary>
+    /// <summary>Whether a command writes to a journal. Akka.Persistence snapshots are written in transactions.</summary>
     private static bool IsOfJournal(ReadOnlyMemory<byte> command) => Command.IsTxn(command)
         ? command.Span.IndexOf(Horizon.JournalRoot) >= 0
         : command.Span is [_, var kind, ..] && Command.IsForJournal((CommandKind)kind);

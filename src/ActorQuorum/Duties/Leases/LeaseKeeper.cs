@@ -10,11 +10,22 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.Duties.Leases;
 
 /// <summary>
-/// Expires leases, and answers keep-alives, on the leader. docs/internals/state-machine.md explains why a lease never expires early.
+/// The background task that expires leases and serves keep-alive and time-to-live requests on the leader, like etcd's lessor.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Lease deadlines are kept in the leader's memory (<see cref="LeaseClock"/>), so a keep-alive normally needs no log entry. It is
+/// acknowledged after a majority has confirmed the leadership.</item>
+/// <item>A new leader restarts all timers once it has applied the earlier entries, so an election never makes a lease expire early.</item>
+/// <item>The remaining time of idle leases is checkpointed in the log (<see cref="LeaseTimeRecorder"/>), so frequent elections do not
+/// extend them forever.</item>
+/// <item>Overdue leases are expired in batches, through the log.</item>
+/// </list>
+/// See docs/internals/state-machine.md.
+/// </remarks>
 /// <param name="context">The node.</param>
-/// <param name="hasRoom">Whether the members have room for entries that are not essential.</param>
-/// <param name="admission">Paces the expiries while the index is short of room for tombstones.</param>
+/// <param name="hasRoom">Whether the members have disk space for non-essential entries such as checkpoints.</param>
+/// <param name="admission">Throttles expiries while the key index has little capacity for tombstones.</param>
 internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, WriteAdmission admission) : IDuty
 {
     private const int LeasesPerExpiry = 100;
@@ -29,7 +40,7 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
     private readonly LeaderCommand _times = new(context);
     private readonly Predicate<long> _fillsExpiry = admission.AddToExpiry;
 
-    /// <summary>The lease of each revoke that this leader has proposed and not applied, by the id of its request.</summary>
+    /// <summary>The lease IDs of the revokes that this leader has proposed but not yet applied, by request ID.</summary>
     private readonly Dictionary<long, long> _revokes = [];
 
     /// <summary>The term in which this node has restarted the timers of all leases.</summary>
@@ -58,7 +69,7 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
     {
         switch (message)
         {
-            // Start the timers once all earlier entries are applied, because one of them may erase a recorded time.
+            // Start the timers once all earlier entries are applied, because one of them may erase a checkpointed remaining time.
             case Elected: context.WhenApplied(context.Core.LastIndex, Start); break;
 
             case StateApplied { Leases: { } changes }:
@@ -81,7 +92,7 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
         return RenewOrFind(kind, id, out _, out _) is LeaseState.Expiring or LeaseState.Recorded ? s_waitForLog : null;
     }
 
-    /// <summary>Called when a command goes to the core.</summary>
+    /// <summary>Tracks a lease revoke. Called when any command is passed to the Raft core.</summary>
     public void OnProposed(Request request)
     {
         if (request.Payload.Span is not [_, (byte)CommandKind.LeaseRevoke, ..]) return;
@@ -90,14 +101,14 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
         _revokes[request.Id] = fields.Id;
     }
 
-    /// <summary>Called when a command was applied, replaced or refused.</summary>
+    /// <summary>Called when a command was applied, overwritten by another leader's entry, or rejected.</summary>
     public void OnEnded(long requestId) => _revokes.Remove(requestId);
 
     /// <summary>
-    /// Answers a keep-alive as soon as a majority has confirmed leadership, so that it does not wait for a long command. Only an expiry
-    /// or a revoke can end a live lease, and this leader knows those that it has not applied yet.
+    /// Responds to a keep-alive as soon as a majority has confirmed leadership, without waiting for a slow command to be applied. This is
+    /// safe because only an expiry or a revoke can end a live lease, and this leader knows those that are still pending.
     /// </summary>
-    /// <returns>Null if the request must wait for the applying.</returns>
+    /// <returns>Null if the request must wait until the log is applied.</returns>
     public CommandResult? TryAnswerAtOnce(Request request)
     {
         if (!KeepsLeases || ReadId(request, out var kind) is not { } id || kind != CommandKind.LeaseKeepAlive) return null;
@@ -105,10 +116,10 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
     }
 
     /// <summary>
-    /// Answers a lease request. By now, a majority has confirmed leadership since the request arrived, and this node has applied
-    /// all entries that earlier leaders may have committed.
+    /// Responds to a lease request. The caller guarantees that a majority has confirmed leadership since the request arrived, and that this
+    /// node has applied all entries that earlier leaders may have committed.
     /// </summary>
-    /// <returns>Null if the request must be tried again.</returns>
+    /// <returns>Null if the request must be retried.</returns>
     public CommandResult? Answer(Request request)
     {
         if (!KeepsLeases) return null;
@@ -128,7 +139,10 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
             ? fields.Id
             : null;
 
-    /// <summary>The old lease can expire until its revoke is applied, and that expiry would remove a new lease with the same id.</summary>
+    /// <summary>
+    /// Whether a request grants a lease ID whose revoke is still pending. It must wait, because the old lease can expire until the revoke
+    /// is applied, and that expiry would remove the new lease.
+    /// </summary>
     private bool GrantsRevokedId(Request request) =>
         _revokes.Count > 0 && Command.TryDecode(request.Payload, out var kind, out var message) && kind == CommandKind.LeaseGrant
         && LeaseFields.Read(message, out var grant) is null && _revokes.ContainsValue(grant.GrantedId);

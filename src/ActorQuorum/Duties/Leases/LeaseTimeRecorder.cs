@@ -3,14 +3,15 @@ using ActorQuorum.StateMachine.Leases;
 namespace ActorQuorum.Duties.Leases;
 
 /// <summary>
-/// Decides when a leader writes the remaining time of idle leases to the log, and when it erases that time for a renewal. Without
-/// these records, a lease would never expire while leaders change more often than its TTL (docs/internals/state-machine.md).
+/// Lease checkpointing, as in etcd: decides when the leader writes the remaining TTL of idle leases to the log, and when it erases a
+/// checkpoint because the lease was renewed. A new leader restarts all lease timers, so without checkpoints a lease would never expire
+/// while leaders change more often than its TTL. Used by <see cref="LeaseKeeper"/>.
 /// </summary>
 internal sealed class LeaseTimeRecorder
 {
     private const int LeasesPerCommand = 1000;
 
-    /// <summary>The pause between two searches for idle leases is the time since the election, divided by this number.</summary>
+    /// <summary>The interval between scans for idle leases is the time since the election, divided by this number.</summary>
     private const int PausesPerTenure = 4;
 
     private static readonly TimeSpan s_minPause = TimeSpan.FromSeconds(1);
@@ -29,10 +30,12 @@ internal sealed class LeaseTimeRecorder
         (_proposed, _leaderSince, _lastSearch) = ([], now, now);
     }
 
-    /// <summary>Queues the erasure of a lease's time. A waiting keep-alive repeats this call, so a refused command is retried.</summary>
+    /// <summary>
+    /// Queues the erasure of a lease's checkpoint. A waiting keep-alive repeats this call, so a rejected command is retried.
+    /// </summary>
     public void Erase(long id) => _renewed.Add(id);
 
-    /// <summary>Drops the queued erasures that the log has already made.</summary>
+    /// <summary>Drops the queued erasures that applied log entries have already made.</summary>
     public void Apply(LeaseChanges changes)
     {
         if (_renewed.Count == 0) return;
@@ -41,10 +44,12 @@ internal sealed class LeaseTimeRecorder
                 _renewed.Remove(change.Id);
     }
 
-    /// <summary>Returns the next command, or null. Call this method only after the previous command was applied or refused.</summary>
+    /// <summary>
+    /// Returns the next checkpoint command, or null. Call this method only after the previous command was applied or rejected.
+    /// </summary>
     /// <param name="clock">The deadlines of the leases.</param>
     /// <param name="now">The monotonic time.</param>
-    /// <param name="mayRecord">Whether new times may be recorded. Erasures are always allowed.</param>
+    /// <param name="mayRecord">Whether new checkpoints may be written. Erasures are always allowed.</param>
     public ReadOnlyMemory<byte>? TakeCommand(LeaseClock clock, TimeSpan now, bool mayRecord)
     {
         if (!mayRecord) _idle.Clear();
@@ -52,13 +57,14 @@ internal sealed class LeaseTimeRecorder
         if (_renewed.Count == 0 && _idle.Count == 0) return null;
         var times = _proposed = [.. _renewed.Take(LeasesPerCommand).Select(id => new LeaseTime(id, 0))];
 
-        // One command never erases and records the same lease, because a keep-alive could be answered between the two changes.
+        // One command never erases and writes the checkpoint of the same lease, because a keep-alive could be acknowledged between the two
+        // changes.
         if (times.Count > 0) _renewed.ExceptWith(times.Select(time => time.Id));
         else RecordIdle(clock, times, now);
         return times.Count > 0 ? LeaseRequests.RecordTimes(times) : default(ReadOnlyMemory<byte>?);
     }
 
-    /// <summary>The last command is not in the log, so keep-alives need not wait for it.</summary>
+    /// <summary>Cancels the checkpoints of the last command, which was rejected, so that keep-alives do not wait for it.</summary>
     public void Refused(LeaseClock clock)
     {
         foreach (var time in _proposed) clock.CancelRecording(time.Id);
@@ -71,7 +77,10 @@ internal sealed class LeaseTimeRecorder
                 times.Add(time);
     }
 
-    /// <summary>A new leader searches often and a stable leader rarely, so every term counts and a calm cluster writes little.</summary>
+    /// <summary>
+    /// Queues the idle leases if a scan is due. A new leader scans often and a stable leader rarely, so that even short terms make progress
+    /// and a stable cluster writes little.
+    /// </summary>
     private void Search(LeaseClock clock, TimeSpan now)
     {
         var tenure = _lastSearch - _leaderSince;

@@ -8,8 +8,9 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Duties.Members;
 
 /// <summary>
-/// Logs where the node's configuration differs from the stored members, and which addresses replace its wildcards. Otherwise an
-/// operator would change an address in the configuration, and wonder why that has no effect.
+/// Logs where the node's configuration file differs from the membership stored in the Raft log, and which addresses are advertised in place
+/// of wildcards such as 0.0.0.0. The stored membership takes precedence, so an operator who edits an address in the file would otherwise
+/// wonder why nothing changes. <see cref="MemberLinks"/> calls it whenever the membership changes.
 /// </summary>
 internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId self, ReplicaView view)
 {

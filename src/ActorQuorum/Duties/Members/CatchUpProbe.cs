@@ -5,8 +5,9 @@ using ActorQuorum.StateMachine.Views;
 namespace ActorQuorum.Duties.Members;
 
 /// <summary>
-/// A linearizable read (ReadIndex) that succeeds only if this member applies the leader's commit index in time. A follower cannot tell
-/// that from its own commit index, which never exceeds the entries that it has received.
+/// Tests whether this member has caught up, by issuing a linearizable read (ReadIndex) that succeeds only if the member applies the
+/// leader's commit index in time. A follower's own commit index cannot show this, because it never exceeds the entries that the follower
+/// has received. <see cref="Withdrawal"/> uses the probe before a drained member serves clients again.
 /// </summary>
 internal sealed class CatchUpProbe : IReplyTo
 {

@@ -4,7 +4,10 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Duties.Members;
 
-/// <summary>The latest elections that a node took part in or observed. Only a candidate knows why its election started.</summary>
+/// <summary>
+/// Remembers the latest elections that this node took part in or observed, for the status that it reports to operators. The cause is known
+/// only for elections in which this node was a candidate.
+/// </summary>
 internal sealed class ElectionHistory(MemberId self)
 {
     // Oldest first.

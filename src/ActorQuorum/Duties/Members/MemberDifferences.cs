@@ -5,7 +5,10 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Members;
 
-/// <summary>Reports members whose release or clock differs from this node's. Both come with each <see cref="DiskLimit"/>.</summary>
+/// <summary>
+/// A background task that reports a problem to the operator when another member's clock is skewed, or when a rolling upgrade is unfinished.
+/// Each member's version and clock time are piggybacked on its periodic <see cref="DiskLimit"/> message.
+/// </summary>
 internal sealed class MemberDifferences(DutyContext context) : IDuty
 {
     public const string ClockRemedy =
@@ -13,7 +16,7 @@ internal sealed class MemberDifferences(DutyContext context) : IDuty
 
     public static readonly TimeSpan MaxClockDifference = TimeSpan.FromSeconds(1);
 
-    /// <summary>The feature level rises within this time, once all members support it.</summary>
+    /// <summary>The cluster's feature level is expected to rise within this time once all members support the higher level.</summary>
     private static readonly TimeSpan s_levelTime = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
@@ -27,7 +30,8 @@ internal sealed class MemberDifferences(DutyContext context) : IDuty
     {
         if (message is PeerLost(var peer)) _reports.Remove(peer);
 
-        // A late message makes a clock seem behind, but never ahead. So of two members, the one that is behind reports.
+        // Network delay can make the sender's clock seem behind, but never ahead. So only a clock that is ahead is reported, by the member
+        // that is behind.
         if (message is FromPeer(var from, DiskLimit report))
             _reports[from] = (report.Version, report.ClockMs - context.Clock.GetUtcNow().ToUnixTimeMilliseconds());
     }

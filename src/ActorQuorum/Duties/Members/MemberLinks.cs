@@ -5,7 +5,9 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Members;
 
-/// <summary>Keeps the connections to the other nodes in line with the membership.</summary>
+/// <summary>
+/// The background task that opens and closes this node's peer connections as members are added to or removed from the Raft configuration.
+/// </summary>
 internal sealed class MemberLinks(DutyContext context) : IDuty
 {
     /// <summary>How long the connection to a removed member stays open, so that it receives the last messages.</summary>

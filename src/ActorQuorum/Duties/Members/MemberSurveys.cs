@@ -7,18 +7,23 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Members;
 
-/// <summary>Asks all members for their status. The NodeActor calls <paramref name="Answer"/>, unless the node stops first.</summary>
+/// <summary>
+/// Asks the NodeActor to poll all members for their status. It calls <paramref name="Answer"/> with the result, unless the node stops
+/// first.
+/// </summary>
 internal sealed record SurveyMembers(Action<ClusterSurvey> Answer) : DutyMessage;
 
 /// <summary>Asks the StorageActor to measure the free disk space.</summary>
 internal sealed record MeasureSpace;
 
 /// <summary>
-/// Collects the status of all members for the web page, and exchanges problems with them. This works on any node, even without a leader.
+/// The background task that exchanges status summaries (<see cref="PeerSummary"/>) with the other members. On request it polls all members,
+/// for example for the status web page, and it responds to their polls. It also pushes this node's summary to them while the node has
+/// problems (conditions reported to the operator), so that every member can show them. This works on any node, even without a leader.
 /// </summary>
 internal sealed class MemberSurveys(DutyContext context) : IDuty
 {
-    /// <summary>The maximum number of concurrent surveys. Each open web page has at most one survey in progress.</summary>
+    /// <summary>The maximum number of concurrent polls. Each open web page has at most one in progress.</summary>
     private const int MaxSurveys = 16;
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromMilliseconds(300);
@@ -86,7 +91,8 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
         if (!reply.Summary.Problems.IsEmpty) _reportedAt[from] = context.Now;
         _node.View.Problems.SetReported(from, [.. reply.Summary.Problems.Select(problem => problem with { Member = from })]);
 
-        // The same program may have filled this disk too. The sender must learn that before it withdraws.
+        // The application that filled the sender's disk may have filled this one too, which the sender must learn before it drains its
+        // clients.
         if (reply.Summary.Problems.Any(problem => problem.Is(ProblemKind.DiskFull))) context.Tell(new MeasureSpace());
     }
 
@@ -95,7 +101,9 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
         if (_surveys.Count > 0) _surveys.RemoveAll(survey => survey.TryComplete(context.Now));
     }
 
-    /// <summary>Sends a summary unasked while there are problems, and once more after them. Older releases ignore it.</summary>
+    /// <summary>
+    /// Pushes this node's summary to all connected members while it has problems, and once more after they end. Older releases ignore it.
+    /// </summary>
     private void ReportProblems()
     {
         var hadProblems = _hadProblems;
@@ -143,8 +151,8 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
 }
 
 /// <summary>
-/// One member's result in a survey. The summary is null if the member did not reply. A connected member that does not reply is
-/// hung or runs a different release.
+/// One member's result in a status poll. The summary is null if the member did not reply. A connected member that does not reply is hung or
+/// runs a different release.
 /// </summary>
 internal sealed record SurveyedMember(MemberInfo Member, bool IsConnected, PeerSummary? Summary)
 {
@@ -155,13 +163,15 @@ internal sealed record SurveyedMember(MemberInfo Member, bool IsConnected, PeerS
 /// <summary>The status of all members, sorted by name.</summary>
 internal sealed record ClusterSurvey(ImmutableArray<SurveyedMember> Members)
 {
-    /// <summary>Returns the highest commit index, or null if the leader has not answered. A follower's index can be old.</summary>
+    /// <summary>
+    /// Returns the highest commit index, or null if the leader has not responded, because a follower's index can be stale.
+    /// </summary>
     public long? FindCommitIndex(MemberId leader) => Members.Any(member => member.Member.Id == leader && member.Summary is not null)
         ? Members.Max(member => member.Summary?.CommitIndex)
         : null;
 }
 
-/// <summary>A pending status request to all reachable members. The NodeActor invokes the callback.</summary>
+/// <summary>A status poll that is waiting for replies from the reachable members. Its callback runs on the NodeActor.</summary>
 internal sealed class Survey(long number, TimeSpan deadline, Action<ImmutableArray<SurveyedMember>> answer)
 {
     private readonly List<SurveyedMember> _members = [];

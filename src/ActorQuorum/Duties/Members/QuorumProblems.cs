@@ -5,13 +5,22 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Members;
 
-/// <summary>Counts the voters that may still fail, and reports a missing member, leader or vote.</summary>
+/// <summary>
+/// A background task that reports problems with the cluster's availability to the operator: no leader, no quorum, an unreachable member,
+/// this node's removal or inability to vote, and a cluster that cannot tolerate another failure. It also publishes how many more voters may
+/// fail.
+/// </summary>
 internal sealed class QuorumProblems(DutyContext context) : IDuty
 {
-    /// <summary>Members start one after another, and an election ends sooner than this, even on a busy machine.</summary>
+    /// <summary>
+    /// The grace period before a problem is reported. Members start one after another, and an election takes less time than this even on a
+    /// busy machine.
+    /// </summary>
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long an outage lasts before recovery is mentioned. Recovery can lose data, and a reboot takes less time.</summary>
+    /// <summary>
+    /// How long an outage must last before the remedy mentions disaster recovery, which can lose data. A reboot takes less time.
+    /// </summary>
     private static readonly TimeSpan s_recoveryDelay = TimeSpan.FromMinutes(15);
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
@@ -29,7 +38,7 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
     {
         if (!context.Core.Leader.IsNone) _leaderSeenAt = context.Now;
 
-        // A problem must end as soon as its cause does, because scripts wait for the one and then check the other.
+        // While any problem is published, check on every tick: scripts wait for a cause to end, and then expect its problem to be gone.
         if (context.Now < _nextCheck && HasStarted && _board.Published.Count == 0) return;
         _nextCheck = context.Now + s_period;
         var leaderlessTime = context.Now - _leaderSeenAt;
@@ -54,7 +63,10 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
     private string Describe(MemberInfo member) =>
         $"{(member.Name.Length > 0 ? member.Name : member.Id)} ({_node.Peers.GetDialledAddress(member.Id) ?? member.PeerAddress})";
 
-    /// <summary>Peers of older releases report no members, but only stay silent. That drains the node, but proves nothing.</summary>
+    /// <summary>
+    /// Returns whether this node was, or may have been, removed from the cluster, and reports that. Peers of older releases do not announce
+    /// a removal and just ignore the node, which drains it but is no proof.
+    /// </summary>
     private bool CheckRemoval(bool isLeaderless)
     {
         _node.SetReportedRemoved(context.Core.Leader.IsNone && (_node.View.IsReportedRemoved || _node.View.Members.Any(ReportsRemoval)));
@@ -116,13 +128,16 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
             isReported && missing.Count > 0 ? $"{_node.Name} has no connection to {string.Join(", ", missing.Select(Describe))}." : null,
             "Start that member, or remove it if it is permanently lost. If it is running, check the network and the certificates.");
 
-        // Two followers may have had nothing to say to each other since they connected.
+        // Two followers may not have exchanged any message since they connected, so poll the silent members.
         if (missing.Count == 0 || context.Now < _nextQuestion || context.Core.Leader.IsNone) return;
         _nextQuestion = context.Now + s_period;
         foreach (var member in missing.Where(member => IsSilent(member.Id))) _node.Peers.Send(member.Id, new SummaryRequest(0));
     }
 
-    /// <summary>Nobody expects one voter, or two members, to survive a failure.</summary>
+    /// <summary>
+    /// Reports a cluster that cannot tolerate another failure, except one with a single voter or at most two members, which is not expected
+    /// to.
+    /// </summary>
     private void CheckSpareVoters(bool isReported)
     {
         var voters = _node.GetVoters().Count();

@@ -2,7 +2,10 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Members;
 
-/// <summary>Reports a problem while the store is near one of its quotas.</summary>
+/// <summary>
+/// Reports a problem to the operator while the store uses more than 90 % of its memory quota or disk quota. <see cref="MemberSurveys"/>
+/// updates it about once a second.
+/// </summary>
 internal sealed class QuotaWarnings(Replica node)
 {
     private const double WarningRatio = 0.9;

@@ -6,12 +6,22 @@ using ActorQuorum.Requests;
 namespace ActorQuorum.Duties.Members;
 
 /// <summary>
-/// Makes an unhealthy member as harmless as a dead one. The member transfers its leadership, and is drained while the others are a healthy
-/// majority. A member that is behind is drained as long as any other member can serve, and returns only when it has caught up.
+/// The background task that handles gray failures, so that an unhealthy member (for example one with a hung or full disk) does no more harm
+/// than a stopped one.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>An unhealthy leader transfers its leadership to a healthy voter.</item>
+/// <item>An unhealthy member is drained, which means that it sends its clients to other members, but only while the others form a healthy
+/// majority. A member whose state is stale is drained as long as any other member can serve.</item>
+/// <item>When the cause ends, the member serves clients again after a <see cref="CatchUpProbe"/> has shown that it is up to date.</item>
+/// </list>
+/// </remarks>
 internal sealed class Withdrawal(DutyContext context) : IDuty
 {
-    /// <summary>If all members have the same trouble, they have measured and reported it by then.</summary>
+    /// <summary>
+    /// How long a member must be unhealthy before it acts. If all members have the same fault, they have detected and reported it by then.
+    /// </summary>
     private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(1.5);
 
     private const int MaxDoublings = 5;
@@ -32,7 +42,7 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
         var isDue = context.Now - _unfitSince >= s_delay;
         if (isDue) HandOver(_node.IsFit);
 
-        // Such a leader refuses events, and compacts the history early. As a follower, it harms nobody.
+        // A leader with little free space rejects journal events and compacts the history early, whereas as a follower it does no harm.
         _crampedSince = _node.Disk is { IsNearReserve: true } ? _crampedSince ?? context.Now : null;
         if (context.Now - _crampedSince >= s_delay) HandOver(_node.IsPeerWithFreeSpace);
 
@@ -44,12 +54,15 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
         else problems.Clear(ProblemKind.Withdrawn);
     }
 
-    /// <summary>A program that embeds this node cannot move. So its writes are refused only if they could not be answered.</summary>
+    /// <summary>
+    /// An application that embeds this node cannot fail over to another member, so its writes are rejected only if this node could not
+    /// complete them.
+    /// </summary>
     public Hold? Admit(Request request)
     {
         if (request is not { Kind: RequestKind.Command, IsForwarded: false } || _node.ExplainWhyStuck() is not { } reason) return null;
 
-        // The caller can also be a client whose call was under way, and this error sends it to another member.
+        // The caller can also be a remote client whose call was in flight, and this error makes it fail over.
         return new(QuorumError.NoLeader, reason, CanWait: false);
     }
 
@@ -69,7 +82,7 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
                 "Resolve that problem. The member then serves clients again automatically.");
     }
 
-    /// <summary>A leader accepts no write during an attempt, so the pause doubles after each.</summary>
+    /// <summary>Attempts a leadership transfer, with exponential backoff because the leader accepts no writes during an attempt.</summary>
     private void HandOver(Func<MemberId, bool> isBetter)
     {
         if (!context.IsLeading || context.Now < _nextHandOver) return;

@@ -11,8 +11,9 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Duties.Upgrades;
 
 /// <summary>
-/// Raises the cluster's feature level once every member supports a higher one, and holds back the commands that need it until then
-/// (docs/internals/state-machine.md).
+/// The background task that raises the cluster's feature level after a rolling upgrade. The feature level, like etcd's cluster version, is
+/// the set of commands and formats that every member understands. The leader raises it through a log entry once all members support a
+/// higher level, and until then commands that need that level are delayed or rejected. See docs/internals/state-machine.md.
 /// </summary>
 internal sealed class LevelRollout(DutyContext context) : IDuty
 {
@@ -38,13 +39,17 @@ internal sealed class LevelRollout(DutyContext context) : IDuty
         if (message is Elected) Raise();
     }
 
-    /// <summary>The level that this node has applied is committed, so every later entry follows it.</summary>
+    /// <summary>
+    /// Holds a command that needs a higher feature level. Checking the applied level is enough, because its entry is committed and precedes
+    /// every later entry.
+    /// </summary>
     public Hold? Admit(Request request)
     {
         if (IsComplete || request.Kind != RequestKind.Command || _node.View.IsDetached) return null;
         var needed = _commands.GetLevel(request.Payload);
 
-        // A blocked node cannot apply the level entry. It is enough that the entry comes first in the leader's log.
+        // A node that is blocked by a lost value cannot apply the level entry, so a command that discards lost values only needs that entry
+        // to precede it in the leader's log.
         var isOnItsWay = !context.IsLeading || (_proposed.Term == context.Core.Term && _proposed.Level >= needed);
         if (GiveUpCommand.Is(request.Payload.Span) && isOnItsWay && context.MemberIds.All(id => _node.GetSupportedLevel(id) >= needed))
             return null;
@@ -53,8 +58,8 @@ internal sealed class LevelRollout(DutyContext context) : IDuty
     }
 
     /// <summary>
-    /// A journal repeats a refused command as a transaction, so it must not wait for an absent member. But a node that is behind must not
-    /// refuse it either, because only an append gets fresh offsets after a restore.
+    /// Decides for a journal command. The journal falls back to a transaction when its append is rejected, so the append must not wait for
+    /// an absent member. But a lagging node must not reject it either, because only an append gets fresh offsets after a restore.
     /// </summary>
     private Hold? HoldAppend(int needed)
     {
@@ -66,7 +71,10 @@ internal sealed class LevelRollout(DutyContext context) : IDuty
             : new(QuorumError.NoLeader, null, CanWait: true);
     }
 
-    /// <summary>A command waits unless a member is known to be too old, because the level may be about to rise.</summary>
+    /// <summary>
+    /// Creates the hold for a command that needs a higher level. The command waits unless a member is known to be too old, because the
+    /// level may be about to rise.
+    /// </summary>
     private Hold Explain(int needed)
     {
         MemberId[] lacking = [.. context.MemberIds.Where(member => !(_node.GetSupportedLevel(member) >= needed))];
@@ -83,7 +91,8 @@ internal sealed class LevelRollout(DutyContext context) : IDuty
         if (!context.IsLeading || IsComplete) return;
         var level = _commands.SupportedLevel;
 
-        // If the replay of processors' commands stops the node, the previous release must still open the log.
+        // Stay below the Outcomes level until the log is replayed: if replaying a processor command stops the node, the previous release
+        // must still be able to open the log.
         if (_node.Storage.LastProcessIndex > 0 && !context.IsCaughtUp) level = Math.Min(level, FeatureLevel.Outcomes - 1);
         foreach (var member in context.MemberIds)
         {

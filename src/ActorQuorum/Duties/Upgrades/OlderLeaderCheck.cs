@@ -12,12 +12,21 @@ using Google.Protobuf;
 namespace ActorQuorum.Duties.Upgrades;
 
 /// <summary>
-/// Notices a handler that was changed together with an upgrade. A leader from before feature level 11 states no revision by itself. But
-/// its answer to a command has the index and the revision. So a follower with processors sends it one that only reads the latest changes.
+/// A background task that detects a follower diverging from an older leader during a rolling upgrade, because a processor (a user-defined
+/// command handler) was changed together with the upgrade.
 /// </summary>
+/// <remarks>
+/// Below feature level 11, every member runs the handlers itself, and the leader does not announce its revision.
+/// <list type="number">
+/// <item>After it has applied a processor command, the follower forwards a read-only transaction for the most recently changed keys to the
+/// leader.</item>
+/// <item>The response carries the leader's applied index, its revision, and the values.</item>
+/// <item>If the revision or a value differs, the follower's state is marked as in doubt, and <see cref="StateRepair"/> takes over.</item>
+/// </list>
+/// </remarks>
 internal sealed class OlderLeaderCheck(DutyContext context) : IDuty
 {
-    /// <summary>The values of one question come from this many of the latest revisions, and have at most this size together.</summary>
+    /// <summary>One comparison covers at most this many of the latest revisions, and at most <c>MaxBytes</c> of keys and values.</summary>
     private const int MaxRevisions = 1024;
     private const int MaxBytes = 256 << 10;
 
@@ -30,7 +39,7 @@ internal sealed class OlderLeaderCheck(DutyContext context) : IDuty
         if (_node.View.LastConditionIndex <= _checkedIndex || !_node.HasOlderLeader) return;
         var question = Command.Encode(CommandKind.Txn, AskForChanges(context.State.View), Caller.Process);
 
-        // The requests of clients have higher numbers.
+        // This request ID cannot collide with those of client requests, which are higher.
         var forward = new Forward(_node.FirstNumber, RequestKind.Command, question, _node.Options.Limits.RequestTimeout);
         _node.Peers.Send(_node.View.Core.Leader, forward);
     }
@@ -47,7 +56,7 @@ internal sealed class OlderLeaderCheck(DutyContext context) : IDuty
 
     private static bool Differs(RangeResponse answer, KeyValueView view)
     {
-        // Only keys that exist here are asked for.
+        // Only keys that exist locally were requested, so a missing key is a difference.
         if (answer.Kvs is not [var theirs]) return true;
         if (theirs.ModRevision <= view.Horizon.Highest) return false;
         try

@@ -5,14 +5,15 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Duties.Upgrades;
 
 /// <summary>
-/// Tracks which processors the other members have. The leader never appends a command that a reachable member cannot apply,
-/// because that member would have to stop.
+/// Tracks, on the leader, which processors (user-defined command handlers) the other members have registered.
+/// <see cref="ProcessorRollout"/> uses it so that the leader never appends a command that a reachable member cannot apply, because that
+/// member would have to stop.
 /// </summary>
 /// <remarks>
 /// The leader polls every member that responds to heartbeats, so lost messages and undetected restarts are harmless. A member
 /// that has been silent for an election timeout does not delay commands.
 /// </remarks>
-/// <param name="localProcessors">This node's processors. If empty, all processor commands are refused and no member is polled.</param>
+/// <param name="localProcessors">This node's processors. If empty, all processor commands are rejected and no member is polled.</param>
 /// <param name="electionTimeout">How long a silent member counts as reachable, and how long it has to reply.</param>
 /// <param name="ask">Sends a request with the given number, and returns whether it was sent.</param>
 /// <param name="firstNumber">The first request number of this process.</param>
@@ -38,10 +39,10 @@ internal sealed class ProcessorAvailability(
     {
         Unreachable,
 
-        /// <summary>The member is reachable, and still has time to answer.</summary>
+        /// <summary>The member is reachable, and still has time to reply.</summary>
         Pending,
 
-        /// <summary>The member is reachable, but has not answered in time.</summary>
+        /// <summary>The member is reachable, but has not replied in time.</summary>
         NoAnswer,
 
         Unsupported,
@@ -121,7 +122,7 @@ internal sealed class ProcessorAvailability(
         return rejection is null && !isPending;
     }
 
-    /// <summary>Returns the reachable members that still have time to answer.</summary>
+    /// <summary>Returns the reachable members that still have time to reply.</summary>
     public IReadOnlyCollection<string> GetPendingMembers(TimeSpan now) =>
         [.. _others.Where(other => GetSupport(other.Value, "", now) == CommandSupport.Pending).Select(other => nameOf(other.Key))];
 
@@ -164,7 +165,7 @@ internal sealed class ProcessorAvailability(
 
         public TimeSpan NextRequestAt { get; set; }
 
-        /// <summary>The member's processors. Null if it has not answered.</summary>
+        /// <summary>The member's processors. Null if it has not replied.</summary>
         public ImmutableArray<string>? Names { get; set; }
 
         public bool IsUnreachable(TimeSpan at, TimeSpan electionTimeout) => at - HeardAt >= electionTimeout;

@@ -7,10 +7,13 @@ using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.Duties.Upgrades;
 
-/// <summary>Lets the leader append a processor's command only if every reachable member can apply it.</summary>
+/// <summary>
+/// The background task that makes deploying processors (user-defined command handlers) safe. The leader admits a processor's command only
+/// if every reachable member has that processor, and each member responds to the leader's polls with its list.
+/// </summary>
 /// <remarks>
-/// Until the log holds outcomes, each member executes the command. So a member whose state has differed from an older leader's reports no
-/// processors, and the commands are refused until the upgrade is complete.
+/// Below <see cref="FeatureLevel.Outcomes"/>, every member executes the handler itself. If a member's results have diverged from those of
+/// an older leader, it reports no processors, so that processor commands are rejected until the upgrade is complete.
 /// </remarks>
 internal sealed class ProcessorRollout(DutyContext context) : IDuty
 {

@@ -7,9 +7,20 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Node.Backups;
 
 /// <summary>
-/// Takes a backup in each period, hands it to the operator's command, and reports a backup that has failed or is overdue
-/// (docs/operate/backup.md).
+/// Takes a node's periodic backups when <c>backup.directory</c> is set, and reports a problem to the operator when a backup has failed or
+/// is overdue.
 /// </summary>
+/// <remarks>
+/// In each <c>backup.period</c>:
+/// <list type="number">
+/// <item>Export a snapshot that contains all acknowledged writes.</item>
+/// <item>Write it to the directory and verify it (<see cref="BackupWriter"/>).</item>
+/// <item>Delete the backups beyond <c>backup.keep</c>.</item>
+/// <item>Deliver the file to <c>backup.command</c>, the operator's upload script, if there is one.</item>
+/// </list>
+/// A failed step is retried with exponential backoff. All file access goes through <see cref="BackupThread"/>, so a hung disk cannot block
+/// the node. See docs/operate/backup.md.
+/// </remarks>
 #pragma warning disable CA1001 // StopAsync cancels the token source, which has no timer.
 internal sealed class AutomaticBackups
 #pragma warning restore CA1001
@@ -42,14 +53,17 @@ internal sealed class AutomaticBackups
     private readonly long _startedAt;
     private Task _running = Task.CompletedTask;
 
-    /// <summary>The newest backup, if the command has not taken it yet.</summary>
+    /// <summary>The newest backup, until <c>backup.command</c> has succeeded for it.</summary>
     private StoredBackup? _undelivered;
 
     private volatile string? _failure;
     private TimeSpan _nextLookAt;
     private long _failureCount;
 
-    /// <summary>The last backup that was taken. The schedule follows it, because another program may move each backup away.</summary>
+    /// <summary>
+    /// The last backup that was taken. The schedule is based on it and not on the directory, because another program may move each backup
+    /// away.
+    /// </summary>
     private volatile DatedBackup? _last;
 
     private volatile FolderState _seen = new(Newest: null);
@@ -67,7 +81,7 @@ internal sealed class AutomaticBackups
         _command = options.Backup.Command is null ? null : new(options, _thread, time, _log);
     }
 
-    /// <summary>The age of the newest backup that the directory has, or that the command has moved away. Null if there is none.</summary>
+    /// <summary>The age of the newest backup that is in the directory, or that the command has moved away. Null if there is none.</summary>
     public TimeSpan? Age => Now - _seen.Newest?.BegunAt;
 
     public long FailureCount => Interlocked.Read(ref _failureCount);
@@ -76,8 +90,9 @@ internal sealed class AutomaticBackups
 
     private TimeSpan Period => _options.Backup.Period;
 
+    /// <summary>Starts the backup loop.</summary>
     /// <param name="export">Returns a snapshot with all writes that the cluster has acknowledged so far.</param>
-    /// <param name="getReplica">Returns the node's current instance, which changes with a restart.</param>
+    /// <param name="getReplica">Returns the node's current replica, which an internal restart replaces.</param>
     public void Start(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica) =>
         _running = Task.Run(() => RunAsync(export, getReplica));
 
@@ -92,10 +107,10 @@ internal sealed class AutomaticBackups
 
     private async Task RunAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
     {
-        // It goes on while an attempt hangs.
+        // A separate timer reports problems, so that reporting continues while a backup attempt hangs.
         using var reports = _time.CreateTimer(_ => OnTick(getReplica().View.Problems), null, s_tick, s_tick);
 
-        // Reading a large backup must not slow down the start.
+        // Wait for a leader first, so that verifying a large existing backup does not slow down startup.
         while (getReplica().View.Core.Leader.IsNone) await Task.Delay(s_tick, _time, _stop.Token).ConfigureAwait(false);
         await TryAsync(() => ResumeAsync(getReplica().Storage.Incarnation)).ConfigureAwait(false);
         var retryAt = TimeSpan.Zero;
@@ -155,7 +170,10 @@ internal sealed class AutomaticBackups
         }
     }
 
-    /// <summary>A backup from the future proves only that a clock was wrong.</summary>
+    /// <summary>
+    /// Returns the newest backup of a data directory. Backups dated in the future are ignored, because they only show that a clock was
+    /// wrong.
+    /// </summary>
     private DatedBackup? FindNewest(List<StoredBackup> all, ulong incarnation)
     {
         var now = _time.GetUtcNow();
@@ -163,7 +181,7 @@ internal sealed class AutomaticBackups
         return newest is null ? null : new(newest, Now - (now - newest.Time));
     }
 
-    /// <summary>A restart continues the schedule and the retries.</summary>
+    /// <summary>Resumes the schedule and any pending delivery after a restart, from the newest backup in the directory.</summary>
     private async Task ResumeAsync(ulong incarnation)
     {
         if (await UseFolderAsync(() => FindNewest(_folder.List(), incarnation)).ConfigureAwait(false) is not { } newest) return;
@@ -187,7 +205,7 @@ internal sealed class AutomaticBackups
         var begunAt = Now;
         var replica = getReplica();
 
-        // This makes room if backup.keep was lowered. It also finds a hung directory before a snapshot is held.
+        // Pruning first frees space if backup.keep was lowered, and detects a hung directory before a snapshot is held.
         await UseFolderAsync(() => Prune(replica.View.State.View.Revision, replica.Storage.Incarnation)).ConfigureAwait(false);
         using var snapshot = new HeldSnapshot(await export(_stop.Token).ConfigureAwait(false));
         var backup = await _thread.RunAsync(_folder.Directory, token => Write(snapshot, getReplica(), token)).ConfigureAwait(false);
@@ -202,8 +220,8 @@ internal sealed class AutomaticBackups
     }
 
     /// <summary>
-    /// The command may have moved or changed its file before it failed. Its success then proves nothing, so a new backup follows.
-    /// A new backup for each failure would fill the command's archive during an outage.
+    /// Retries the delivery of the last backup. A new backup for each failure would fill the command's archive during an outage, so one is
+    /// taken only if the failed command had moved or changed the file, and only after the command succeeds again.
     /// </summary>
     private async Task RetryAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
     {
@@ -245,7 +263,7 @@ internal sealed class AutomaticBackups
             _last = _last! with { IsMovedByCommand = isMoved };
         }
 
-        // A mark that cannot be deleted only repeats the command after a restart.
+        // If the marker file cannot be deleted, the only effect is that the command runs again after a restart.
         await UseFolderAsync(() => _folder.DeletePendingMark(backup.Incarnation)).ConfigureAwait(false);
         _undelivered = null;
     }
@@ -288,16 +306,18 @@ internal sealed class AutomaticBackups
         "If the data was lost, restore that file with `aq snapshot restore` (or an older backup, if a restore drill wrote that file). "
         + "Otherwise move that file and all older backups out of backup.directory.");
 
+    /// <summary>A backup and when it was started.</summary>
     /// <param name="File">The backup.</param>
-    /// <param name="BegunAt">The time since the start of the node. It is negative for an earlier backup.</param>
+    /// <param name="BegunAt">The time since the node started. It is negative for a backup from an earlier run.</param>
     private sealed record DatedBackup(StoredBackup File, TimeSpan BegunAt)
     {
         public bool IsMovedByCommand { get; init; }
     }
 
-    /// <summary>The result of the last look at the directory.</summary>
+    /// <summary>The result of the last scan of the backup directory.</summary>
     private sealed record FolderState(DatedBackup? Newest)
     {
+        /// <summary>The newest backup of an earlier cluster whose data this cluster does not have, or null.</summary>
         public StoredBackup? LostData { get; init; }
 
         public string? Error { get; init; }

@@ -4,13 +4,19 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Node.Backups;
 
-/// <summary>Hands a backup to <c>backup.command</c>.</summary>
+/// <summary>
+/// Runs <c>backup.command</c>, the operator's script that typically uploads a finished automatic backup, with the backup's path as its
+/// argument.
+/// </summary>
 internal sealed class BackupCommand(NodeOptions options, BackupThread thread, TimeProvider time, ILogger log)
 {
     private readonly RoleScript _script = new("backup.command", Path.GetFullPath(options.Backup.Command!));
     private readonly ScriptRunner _runner = new(options.Name, options.ClusterName, options.Backup.CommandTimeout, time, log);
 
-    /// <summary>A drill gets another name, so that its uploads do not mix with those of the original.</summary>
+    /// <summary>
+    /// Runs the command. A restore drill (a test cluster restored next to the original) gets a different cluster name in its environment,
+    /// so that its uploads do not mix with those of the original.
+    /// </summary>
     /// <exception cref="IOException">The command has failed.</exception>
     public async Task RunAsync(StoredBackup backup, ulong clusterId, bool isDrill, CancellationToken stopping)
     {
@@ -19,7 +25,7 @@ internal sealed class BackupCommand(NodeOptions options, BackupThread thread, Ti
         var running = await thread.RunAsync(_script.Path, StartAsync).ConfigureAwait(false);
         if (!await running.ConfigureAwait(false)) throw new IOException($"backup.command failed for {backup.Path}");
 
-        // Read the program first. A start that hangs holds a lock of the runtime, which the role scripts need too.
+        // Check the executable first, because a process start that hangs on a disk holds a runtime lock that the role scripts need too.
         Task<bool> StartAsync(CancellationToken abandoned)
         {
             if (BackupSettings.ValidateCommand(options.Backup) is { } mistake) throw new IOException(mistake);

@@ -7,8 +7,9 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Node.Backups;
 
 /// <summary>
-/// Reports that no member takes automatic backups any more. The header of each message says whether its sender does. A file in the data
-/// directory records that one did, so a node without a disk reports nothing.
+/// Reports a problem to the operator when a cluster used to take automatic backups, but no member takes them any more, for example because
+/// the only such member was replaced. Each peer message's header says whether its sender takes backups. A marker file in the data directory
+/// records that some member once did, so a node without a disk reports nothing.
 /// </summary>
 internal sealed class BackupCoverage(NodeOptions options, Func<Replica> getReplica)
 {
@@ -16,12 +17,12 @@ internal sealed class BackupCoverage(NodeOptions options, Func<Replica> getRepli
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);
 
-    /// <summary>Null until the file has been looked for.</summary>
+    /// <summary>Whether the marker file exists. Null until it has been checked.</summary>
     private bool? _hasNote;
 
     private string NotePath => Path.GetFullPath(Path.Combine(options.DataDirectory, "backups-expected"));
 
-    /// <summary>The timer has its own thread, which may wait for the disk.</summary>
+    /// <summary>Starts the periodic check, on a timer with its own thread because the check may wait for the disk.</summary>
     public ITimer? Start()
     {
         if (options.Storage != StorageKind.Disk) return null;

@@ -2,32 +2,44 @@ using System.Globalization;
 
 namespace ActorQuorum.Node.Backups;
 
-/// <summary>A verified backup in the folder. Its name has the time, the revision, and the incarnation of its data directory.</summary>
+/// <summary>
+/// A verified backup file. Its name contains the time, the revision, and the incarnation (the unique ID of the data directory that it was
+/// taken from).
+/// </summary>
 internal sealed record StoredBackup(string Path, DateTimeOffset Time, long Revision, ulong Incarnation);
 
-/// <summary>The automatic backups of one member. Other files in the directory are left alone, so members can share it.</summary>
+/// <summary>
+/// Names, lists and prunes the files of one member's automatic backups in <c>backup.directory</c>. Other files are left alone, so that
+/// members can share the directory.
+/// </summary>
 internal sealed class BackupFolder(string directory, string cluster, string member)
 {
     private const string TimeFormat = "yyyyMMdd'T'HHmmss'Z'";
     private const string Extension = ".snap";
     private const string PartExtension = ".part";
 
-    /// <summary>Escaping keeps a name inside its file name, and ensures that no prefix begins with that of another member.</summary>
+    /// <summary>
+    /// The prefix of this member's file names. The names are escaped, so that they cannot contain a path and no prefix begins with another
+    /// member's.
+    /// </summary>
     private readonly string _prefix = $"{Escape(cluster)}_{Escape(member)}_";
 
     public string Directory { get; } = Path.GetFullPath(directory);
 
-    /// <summary>Deletes an old backup, or a leftover.</summary>
+    /// <summary>Deletes an old backup or an unfinished file.</summary>
     public Action<string> DeleteFile { get; init; } = File.Delete;
 
-    /// <summary>Where a backup is written and verified. Neither a drill nor an undeletable leftover has the same name.</summary>
+    /// <summary>
+    /// Returns the temporary path at which a backup is written and verified. It is unique, so that it collides neither with a restore drill
+    /// nor with an undeletable earlier file.
+    /// </summary>
     public string GetPartPath(ulong incarnation, DateTimeOffset time) =>
         Path.Combine(Directory, $"{_prefix}{incarnation:x}_{time.ToUnixTimeMilliseconds()}{PartExtension}");
 
-    /// <summary>This file exists while <c>backup.command</c> has not accepted the newest backup.</summary>
+    /// <summary>Returns the path of the marker file that exists until <c>backup.command</c> has succeeded for the newest backup.</summary>
     public string GetPendingPath(ulong incarnation) => Path.Combine(Directory, $"{_prefix}{incarnation:x}_upload.pending");
 
-    /// <summary>Takes over the mark of release 0.11, which has no incarnation.</summary>
+    /// <summary>Whether the marker file exists. A marker from release 0.11, whose name has no incarnation, is adopted first.</summary>
     public bool IsPending(ulong incarnation)
     {
         var oldPath = Path.Combine(Directory, $"{_prefix}upload.pending");
@@ -49,11 +61,12 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
         ? [.. System.IO.Directory.EnumerateFiles(Directory).Select(Parse).OfType<StoredBackup>()]
         : [];
 
-    /// <summary>
-    /// Deletes the oldest backups beyond a number. Revisions decide, because clocks can be wrong. A cluster that has lost its data must
-    /// not push out the full backups with empty ones. So a backup above the store's revision neither counts nor goes, and neither does
-    /// the last one of an earlier data directory. Backups of other clusters, such as the original of a drill, are left alone.
-    /// </summary>
+    /// <summary>Deletes the oldest backups beyond <paramref name="keep"/>, ordered by revision because clocks can be wrong.</summary>
+    /// <remarks>
+    /// A cluster that has lost its data must not replace its full backups with empty ones. So a backup with a revision above the store's is
+    /// neither counted nor deleted, and nor is the last backup of an earlier data directory. Backups of other clusters, such as the
+    /// original of a restore drill, are left alone.
+    /// </remarks>
     /// <returns>The errors for the files that could not be deleted.</returns>
     public List<string> Prune(int keep, long revision, ulong incarnation, Func<StoredBackup, bool> isOfCluster)
     {
@@ -63,7 +76,9 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
         return Delete(all.Except(lastOfEarlier).Where(backup => backup.Revision <= revision).Skip(keep).Select(backup => backup.Path));
     }
 
-    /// <summary>Deletes unfinished files. One from another data directory may be in use, unless it is a day old.</summary>
+    /// <summary>
+    /// Deletes unfinished files. A file from another data directory may still be in use, so it is deleted only when it is a day old.
+    /// </summary>
     /// <returns>The errors for the files that could not be deleted.</returns>
     public List<string> DeleteLeftovers(ulong incarnation, DateTimeOffset now)
     {

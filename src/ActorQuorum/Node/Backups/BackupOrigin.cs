@@ -4,10 +4,15 @@ using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Node.Backups;
 
-/// <summary>The cluster that a backup is from. A restored cluster has another id. A wiped one has the same id, but new founders.</summary>
+/// <summary>
+/// Identifies the cluster that a backup was taken from, as read from its snapshot header. The cluster ID alone is not enough: a restored
+/// cluster gets a new ID, but a cluster that was wiped and bootstrapped again keeps its ID.
+/// </summary>
 /// <param name="ClusterId">The cluster's id.</param>
-/// <param name="Founding">The highest incarnation of its founders. A later founding has a higher one.</param>
-/// <param name="IsRebuilt">Whether a restore, <c>recover</c> or <c>solo</c> has created the cluster.</param>
+/// <param name="Founding">
+/// The highest incarnation (time-based data directory ID) among the initial members. A later bootstrap has a higher value.
+/// </param>
+/// <param name="IsRebuilt">Whether a restore, <c>aq recover</c> or <c>aq solo</c> created the cluster.</param>
 internal sealed record BackupOrigin(ulong ClusterId, ulong Founding, bool IsRebuilt)
 {
     public static BackupOrigin Of(SnapshotHeader header) => new(

@@ -3,12 +3,18 @@ using ActorQuorum.DataDirectories;
 
 namespace ActorQuorum.Node.Backups;
 
-/// <summary>Tells this cluster's backups from those of others with the same names. Only the <see cref="BackupThread"/> uses it.</summary>
+/// <summary>
+/// Determines which cluster each file in the backup directory belongs to. Clusters with the same cluster and member names share file
+/// prefixes, for example after data loss or during a restore drill (a test cluster restored next to the original), and must not prune each
+/// other's backups. It is not thread-safe, and is used only on the <see cref="BackupThread"/>.
+/// </summary>
 internal sealed class BackupOwners(NodeOptions options, TimeProvider time, Action onProgress)
 {
     private const int MaxKnown = 1024;
 
-    /// <summary>All backups of one data directory have the same origin, so one header is read for each.</summary>
+    /// <summary>
+    /// The origin of each data directory's backups, by incarnation. They all have the same origin, so only one header is read.
+    /// </summary>
     private readonly Dictionary<ulong, BackupOrigin> _origins = [];
 
     public void Add(ulong incarnation, BackupOrigin origin)
@@ -23,15 +29,21 @@ internal sealed class BackupOwners(NodeOptions options, TimeProvider time, Actio
         if (backup.Incarnation == incarnation) return true;
         if (!_origins.TryGetValue(incarnation, out var own) || Find(backup) is not { } origin) return false;
 
-        // A cluster in memory is founded at each start, so its backups would pile up.
+        // An in-memory cluster is bootstrapped again at each start, so compare only its ID, or its backups would pile up.
         return options.Storage == StorageKind.Disk ? origin == own : origin.ClusterId == own.ClusterId;
     }
 
-    /// <summary>Returns the newest backup of an earlier cluster, if the cluster of <paramref name="own"/> began empty.</summary>
+    /// <summary>
+    /// Returns the newest backup of an earlier cluster if the cluster of <paramref name="own"/> started empty, which suggests that data was
+    /// lost.
+    /// </summary>
     public StoredBackup? FindLostData(List<StoredBackup> all, StoredBackup own) =>
         Find(own) is { IsRebuilt: false } ? FindEarlier(all, own) : null;
 
-    /// <summary>Whether an earlier cluster still takes backups beside the cluster of <paramref name="own"/>.</summary>
+    /// <summary>
+    /// Whether the cluster of <paramref name="own"/> is a restore drill, which is assumed when an earlier cluster is still taking backups
+    /// alongside it.
+    /// </summary>
     public bool IsDrill(List<StoredBackup> all, StoredBackup own)
     {
         if (Find(own) is not { } origin || FindEarlier(all, own) is not { } earlier) return false;

@@ -4,12 +4,15 @@ using ActorQuorum.RoleScripting;
 
 namespace ActorQuorum.Node.Backups;
 
-/// <summary>Finds the mistakes in the backup settings that no retry can fix.</summary>
+/// <summary>Validates the backup settings when a node starts, and rejects the mistakes that no retry can fix.</summary>
 internal static class BackupSettings
 {
-    /// <summary>A disk that takes longer does not hold up the start. The backups report it later.</summary>
+    /// <summary>
+    /// The longest that the validation waits for a disk. A slower disk does not delay startup, and the backups report it later.
+    /// </summary>
     public static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>Throws if the backup settings cannot work.</summary>
     /// <param name="options">The node's settings.</param>
     /// <param name="time">The clock.</param>
     /// <param name="isFile">Only tests replace this.</param>
@@ -29,7 +32,7 @@ internal static class BackupSettings
         if (look.IsCompleted && await look.ConfigureAwait(false) is { } mistake) throw new IOException(mistake);
     }
 
-    /// <summary>Returns why the command cannot run, or null. It waits for the command's disk.</summary>
+    /// <summary>Returns why the command cannot run, or null. It blocks on the disk that holds the command.</summary>
     public static string? ValidateCommand(BackupOptions backup) =>
         backup.Command is { } command && ScriptCheck.ValidateUsable(Path.GetFullPath(command)) is { } why
             ? $"backup.command: the program {Path.GetFullPath(command)} {why}"

@@ -1,8 +1,9 @@
 namespace ActorQuorum.Node.Backups;
 
 /// <summary>
-/// Runs all work that touches the backup directory or the command, one step at a time. A step that makes no progress is abandoned. Later
-/// steps fail until it has returned, so a hung disk holds only one thread.
+/// Runs the blocking file operations of <see cref="AutomaticBackups"/> on a background thread, one step at a time, with a watchdog. A step
+/// that reports no progress for 30 seconds is abandoned. Later steps fail until it has returned, so that a hung disk blocks at most one
+/// thread.
 /// </summary>
 internal sealed class BackupThread(TimeProvider time, CancellationToken stopping)
 {
@@ -18,13 +19,14 @@ internal sealed class BackupThread(TimeProvider time, CancellationToken stopping
 
     public void OnProgress() => Volatile.Write(ref _progressAt, time.GetTimestamp());
 
-    /// <summary>The owner calls this on a timer.</summary>
+    /// <summary>Abandons the current step if it has stalled. The owner calls this on a timer.</summary>
     public void AbandonIfStalled()
     {
         var stalled = _stalled;
         if (time.GetElapsedTime(Volatile.Read(ref _progressAt)) >= StallTimeout) stalled?.TrySetResult();
     }
 
+    /// <summary>Runs one step and returns its result.</summary>
     /// <param name="place">The path that the step uses, for messages.</param>
     /// <param name="step">The work. Its token is cancelled when it is abandoned.</param>
     /// <exception cref="IOException">This step or an earlier one hangs.</exception>
@@ -41,7 +43,7 @@ internal sealed class BackupThread(TimeProvider time, CancellationToken stopping
         _step = running;
         await Task.WhenAny(running, _stalled.Task.WaitAsync(stopping)).ConfigureAwait(false);
 
-        // This also ends the registration with the token.
+        // Completing the task also releases its registration with the stopping token.
         _stalled.TrySetResult();
         if (running.IsCompleted) return await running.ConfigureAwait(false);
         await abandon.CancelAsync().ConfigureAwait(false);

@@ -8,27 +8,36 @@ using ActorQuorum.StateMachine.Captures;
 
 namespace ActorQuorum.Node.Backups;
 
-/// <summary>Writes an exported snapshot to the folder, and verifies it. It blocks its thread.</summary>
+/// <summary>
+/// Writes one backup for <see cref="AutomaticBackups"/>: copies an exported snapshot to a temporary file at a limited rate, verifies the
+/// file, and renames it. The calls block.
+/// </summary>
 /// <param name="folder">The folder.</param>
 /// <param name="options">The node's settings.</param>
 /// <param name="getFreeBytes">Measures the free space of a directory.</param>
 /// <param name="time">The node's clock.</param>
-/// <param name="onProgress">Called whenever the disk has kept up.</param>
+/// <param name="onProgress">Called whenever the disk has made progress, for the watchdog.</param>
 internal sealed class BackupWriter(
     BackupFolder folder, NodeOptions options, Func<string, long> getFreeBytes, TimeProvider time, Action onProgress)
 {
     private const int PieceBytes = 256 << 10;
 
-    /// <summary>A flush of the whole file at its end would hold up the log's flushes on the same disk.</summary>
+    /// <summary>
+    /// The file is flushed after this many bytes, because one large flush at the end would delay the log's flushes on the same disk.
+    /// </summary>
     private const int FlushBytes = 4 << 20;
 
-    /// <summary>Two directories whose free space differs by less count as being on one disk. That also finds volumes in one pool.</summary>
+    /// <summary>
+    /// Two directories whose free space differs by less than this count as being on the same disk. This also detects volumes that share a
+    /// pool.
+    /// </summary>
     private const int SameDiskBytes = 16 << 20;
 
+    /// <summary>Writes and verifies a backup.</summary>
     /// <param name="export">The snapshot. It is released as soon as it is copied.</param>
-    /// <param name="replica">The member whose state it has.</param>
-    /// <param name="cancellationToken">Ends the copy.</param>
-    /// <exception cref="IOException">The disk has no room, or the file cannot be written or verified.</exception>
+    /// <param name="replica">The member that the snapshot is from.</param>
+    /// <param name="cancellationToken">Cancels the copy.</param>
+    /// <exception cref="IOException">The disk has too little free space, or the file cannot be written or verified.</exception>
     /// <exception cref="QuorumException">The node cannot supply the rest of the snapshot.</exception>
     public StoredBackup Write(HeldSnapshot export, Replica replica, CancellationToken cancellationToken)
     {
@@ -97,7 +106,10 @@ internal sealed class BackupWriter(
 
     private bool SharesDisk() => Math.Abs(getFreeBytes(folder.Directory) - getFreeBytes(options.DataDirectory)) < SameDiskBytes;
 
-    /// <summary>On the data's disk, the node keeps all room that its upkeep and its log need, and the store can still double.</summary>
+    /// <summary>
+    /// Throws if the rest of the backup does not fit. On the data directory's disk, enough space must remain for background maintenance,
+    /// for the log, and for the store to double.
+    /// </summary>
     private void RequireRoom(long sizeBytes, long unwrittenBytes, DiskGauge? dataDisk)
     {
         var keptBytes = dataDisk is null ? 0 : sizeBytes + dataDisk.KeptBytes + (2 * (options.Log.ReserveBytes + dataDisk.LogBytes));

@@ -3,8 +3,9 @@ using ActorQuorum.Requests;
 namespace ActorQuorum.Node.Backups;
 
 /// <summary>
-/// Owns the snapshot that a backup reads. Any thread can release it without waiting, even while the backup's thread hangs in a write.
-/// It releases itself when the node needs the snapshot's disk space.
+/// A thread-safe owner of the exported snapshot that a backup reads. Any thread can dispose it without blocking, even while the backup's
+/// thread hangs in a write, and a read in progress releases the snapshot when it returns. It disposes itself when the node needs the
+/// snapshot's disk space.
 /// </summary>
 internal sealed class HeldSnapshot : IDisposable
 {

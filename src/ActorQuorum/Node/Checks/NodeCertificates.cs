@@ -3,15 +3,18 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Node.Checks;
 
-/// <summary>Reports the problems of the certificates that a node's ports have loaded. The ports' own timers drive it.</summary>
+/// <summary>
+/// Reports a problem to the operator when a TLS certificate of the node's client or peer port is about to expire, or its files are
+/// unusable. It checks whenever a port checks its certificate files, so it needs no timer.
+/// </summary>
 internal sealed class NodeCertificates(string node, Func<ProblemBoard> getProblems, TimeProvider time)
 {
     private readonly Lock _gate = new();
 
-    /// <summary>Null for a node in memory.</summary>
+    /// <summary>The directory in which the ports save their certificate revocation lists. Null for an in-memory node.</summary>
     public string? DataDirectory { get; init; }
 
-    /// <summary>Null while the port has no TLS.</summary>
+    /// <summary>The port's TLS state, or null if the port has no TLS.</summary>
     public PortTls? Clients
     {
         get;

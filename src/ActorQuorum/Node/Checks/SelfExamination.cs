@@ -6,7 +6,10 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Node.Checks;
 
-/// <summary>Measures what <c>aq doctor</c> asks a node for. The command judges the results.</summary>
+/// <summary>
+/// Collects the measurements that <c>aq doctor</c> requests from a node: its clock, flush latency, memory, disk space, file descriptors,
+/// certificates, backup age and peer connections. The command evaluates them.
+/// </summary>
 internal static class SelfExamination
 {
     public static Examination Take(Replica node, IFileSystem files, TimeSpan? backupAge, IEnumerable<CertificateEnd> certificates)
@@ -36,7 +39,7 @@ internal static class SelfExamination
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The command reports the missing numbers.
+            // Leave these fields unset. `aq doctor` reports that they are missing.
         }
 
         return result;

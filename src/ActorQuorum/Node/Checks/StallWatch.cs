@@ -4,8 +4,9 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Node.Checks;
 
 /// <summary>
-/// Makes a leader hand over when its thread pool has hung for too long. Its actors need no pool, so it would lead for good, while the
-/// program's work for the leader stands still.
+/// Makes a leader transfer its leadership when the .NET thread pool has been starved for too long. The node's actors do not need the pool,
+/// so it would otherwise stay the leader indefinitely while the application's leader-only work is stuck. A timer that does not use the pool
+/// queues probe work items and counts those that have not run in time.
 /// </summary>
 internal sealed class StallWatch : IDisposable
 {
@@ -15,9 +16,12 @@ internal sealed class StallWatch : IDisposable
     private long _probe;
     private long _lastAnswered;
 
-    /// <param name="maxStall">The time in which the pool has neither run a probe promptly nor completed other work.</param>
-    /// <param name="isLeader">Only the time as the leader counts, so nodes that all hang do not keep handing over.</param>
-    /// <param name="handOver">Is called without the pool, until this node no longer leads.</param>
+    /// <summary>Starts monitoring.</summary>
+    /// <param name="maxStall">How long the pool may go without running a probe promptly or completing other work.</param>
+    /// <param name="isLeader">
+    /// Whether this node is the leader. Only that time counts, so that nodes which are all stalled do not keep transferring.
+    /// </param>
+    /// <param name="handOver">Transfers the leadership. It is called repeatedly, not on the pool, until this node no longer leads.</param>
     /// <param name="logger">Gets one warning for each stall.</param>
     public StallWatch(TimeSpan maxStall, Func<bool> isLeader, Action handOver, ILogger logger)
     {

@@ -1,6 +1,9 @@
 namespace ActorQuorum;
 
-/// <summary>Serves calls that pass <c>patience</c> by name. The compiler prefers the node's own methods for all other calls.</summary>
+/// <summary>
+/// Obsolete overloads that keep source code compiling when it passes the argument <c>patience</c>, which is called <c>timeout</c> in the
+/// node's own methods. The compiler prefers those methods for all other calls.
+/// </summary>
 public static class FormerNodeParameters
 {
     [Obsolete("Rename the argument patience to timeout.", DiagnosticId = Obsoletion.Id)]

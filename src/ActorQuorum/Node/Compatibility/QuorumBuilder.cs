@@ -3,6 +3,7 @@ using ActorQuorum.Transport;
 
 namespace ActorQuorum;
 
+// Obsolete members of QuorumBuilder, kept for compatibility with earlier releases: custom transports and the former processor handler type.
 public sealed partial class QuorumBuilder
 {
     internal Func<FrameTransportContext, IFrameTransport>? CreateFrameTransport { get; private set; }

@@ -1,6 +1,9 @@
 namespace ActorQuorum.Node.Instances;
 
-/// <summary>Limits the number and total size of a node's pending requests. Additional requests are refused immediately.</summary>
+/// <summary>
+/// Admission control for a <see cref="QuorumNode"/>: limits the number and total size of its pending requests, and rejects further requests
+/// immediately. Thread-safe.
+/// </summary>
 internal sealed class Admission(int maxRequests, long maxBytes)
 {
     private int _requests;

@@ -4,10 +4,11 @@ using ActorQuorum.Platform.Threads;
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
-/// Delivers answers back to back on a few pool threads, so that the server can send many responses together. The event loop and the
-/// sockets between members use the same pool. A backlog therefore waits here, where it cannot delay heartbeats.
+/// Completes the server's requests back to back on a few thread pool threads, so that the server can send many responses in one write. The
+/// actors' event loop and the peer sockets use the same pool, so a backlog of completions waits in this queue, where it cannot delay
+/// heartbeats.
 /// </summary>
-/// <param name="maxThreads">The maximum number of threads that deliver answers at the same time.</param>
+/// <param name="maxThreads">The maximum number of threads that complete requests at the same time.</param>
 /// <param name="time">Measures how long a batch has run.</param>
 /// <param name="schedule">Adds a work item to the end of the thread pool's queue.</param>
 internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IThreadPoolWorkItem> schedule) : IThreadPoolWorkItem
@@ -29,7 +30,7 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
 
     private Action Start => field ??= () => schedule(this);
 
-    /// <summary>Queues an answer for delivery. The request's continuation runs inline and must not block.</summary>
+    /// <summary>Queues a request whose result is ready. Its continuation runs inline and must not block.</summary>
     public void Add(LocalRequest request)
     {
         _answers.Enqueue(request);
@@ -59,7 +60,7 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
 
     private void TryStart(int threads)
     {
-        // The actors may have more answers. A thread that began now would deliver the first ones alone.
+        // Start after the event loop's current work, which may produce more results for the same batch.
         if (Interlocked.CompareExchange(ref _threads, threads + 1, threads) == threads) EventLoop.RunAfterWork(Start);
     }
 }

@@ -3,8 +3,8 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
-/// Runs a limited number of long computations, each on its own thread. On the thread pool, they would delay the event loop and the
-/// sockets between members, and could cause an election.
+/// Runs a limited number of long computations, such as hashing the whole store, each on a dedicated thread. On the thread pool they would
+/// delay the actors' event loop and the peer sockets, which could cause an election.
 /// </summary>
 #pragma warning disable CA1001 // A SemaphoreSlim needs no disposal unless its wait handle is used.
 internal sealed class ExpensiveWork(int maxThreads)

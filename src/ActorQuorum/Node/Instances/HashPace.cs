@@ -1,8 +1,8 @@
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
-/// Slows down the hashes that clients ask for. Together, they read at most <paramref name="bytesPerSecond"/>, and work at most half of
-/// the time. Only one hash uses this class at a time.
+/// Throttles the hashes of the store that clients request (etcd's HashKV), by making the hashing thread sleep. Together, the hashes read at
+/// most <paramref name="bytesPerSecond"/> and use the thread for at most half of the time. Only one hash may use this class at a time.
 /// </summary>
 /// <param name="bytesPerSecond">The highest rate.</param>
 /// <param name="time">The node's clock.</param>
@@ -11,10 +11,10 @@ internal sealed class HashPace(long bytesPerSecond, TimeProvider time, Action<Ti
 {
     private const int PieceBytes = 256 << 10;
 
-    /// <summary>Shorter pauses are added up, because a thread cannot sleep that precisely.</summary>
+    /// <summary>Shorter sleeps are accumulated, because a thread cannot sleep that precisely.</summary>
     private static readonly TimeSpan s_minPause = TimeSpan.FromMilliseconds(10);
 
-    // Both carry over to the next hash, so that many small hashes are limited like a large one.
+    // The uncharged bytes and the pending sleep carry over to the next hash, so that many small hashes are limited like a large one.
     private long _bytes;
     private TimeSpan _owed;
 
@@ -23,7 +23,7 @@ internal sealed class HashPace(long bytesPerSecond, TimeProvider time, Action<Ti
     {
     }
 
-    /// <summary>Runs a hash, which reports the size of each piece.</summary>
+    /// <summary>Runs a hash function, which must report the size of each chunk that it has read to the callback that it is given.</summary>
     public T Run<T>(Func<Action<long>, T> hash, CancellationToken cancellationToken)
     {
         var workingSince = time.GetTimestamp();

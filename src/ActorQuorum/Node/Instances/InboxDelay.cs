@@ -2,12 +2,13 @@ using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.Node.Instances;
 
-/// <summary>
-/// Lets the server's calls that have already arrived join a batch. They wait in the thread pool's queue, so the inbox goes to the end of
-/// that queue until it is empty, or until <see cref="Limit"/> has passed. In an idle process, a request does not wait. The calls of a
-/// <see cref="ThreadBatch"/> leave at its end.
-/// </summary>
-/// <param name="send">Sends the inbox to the NodeActor. Only then can the next delay begin.</param>
+/// <summary>Briefly delays waking the NodeActor for new requests, so that more of the server's calls join the same group commit.</summary>
+/// <remarks>
+/// Calls that have already arrived wait in the thread pool's queue, so this work item requeues itself behind them until the queue is empty
+/// or <see cref="Limit"/> has passed. An idle process therefore adds no delay. Inside a <see cref="ThreadBatch"/>, the actor is woken at
+/// the end of the batch instead.
+/// </remarks>
+/// <param name="send">Sends the <see cref="RequestInbox"/> to the NodeActor. The next delay can begin only after that.</param>
 /// <param name="time">Measures the delay.</param>
 /// <param name="isPoolBusy">Whether the thread pool has queued work.</param>
 internal sealed class InboxDelay(Action send, TimeProvider time, Func<bool> isPoolBusy) : IThreadPoolWorkItem

@@ -11,7 +11,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Node.Instances;
 
-/// <summary>The parts of a node that survive an in-process restart (solo, reset or repair).</summary>
+/// <summary>
+/// The services that live as long as a <see cref="QuorumNode"/>. They are passed to each <see cref="RaftInstance"/>, and so survive an
+/// in-process restart (solo, reset or repair).
+/// </summary>
 internal sealed record LastingServices(NodeOptions Options, ILoggerFactory Loggers, QuorumBuilder Builder, RoleScripts Roles)
 {
     public ILogger Logger { get; } = Loggers.CreateLogger("ActorQuorum.Node");

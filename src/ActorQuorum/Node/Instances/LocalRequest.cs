@@ -14,16 +14,16 @@ internal readonly record struct LocalCall(RequestKind Kind, ReadOnlyMemory<byte>
 {
     public Consistency Consistency { get; init; } = Consistency.Linearizable;
 
-    /// <summary>Delivers the answer as part of a batch. Null if the caller's continuation might block.</summary>
+    /// <summary>Completes the call as part of a batch. Null if the caller's continuation might block.</summary>
     public AnswerBatches? Batches { get; init; }
 
-    /// <summary>Answers a query from the state that the actors have chosen. It never runs inside an actor.</summary>
+    /// <summary>Executes a query on the state that the actors have chosen for it. It never runs inside an actor.</summary>
     public Func<KeyValueView, LocalCall, ValueTask<CommandResult>>? Read { get; init; }
 
     /// <summary>Reads the values of the node instance that supplies the state.</summary>
     public ValueReader? Reader { get; init; }
 
-    /// <summary>The client of a query. Null for the node's own program.</summary>
+    /// <summary>The remote client that sent a query. Null for the application that embeds the node.</summary>
     public Requester? Requester { get; init; }
 
     /// <summary>The number of earlier attempts at this query.</summary>
@@ -31,10 +31,14 @@ internal readonly record struct LocalCall(RequestKind Kind, ReadOnlyMemory<byte>
 }
 
 /// <summary>
-/// Tracks a call from its admission until the caller takes the result. The caller must await it exactly once. That returns its permit and
-/// the memory of a large answer. The first of three events ends the call: the NodeActor's answer, a cancellation, or the end of the node.
-/// The object is reused only after the NodeActor has answered, so no late answer can reach the next caller.
+/// A pooled <see cref="IValueTaskSource{TResult}"/> that carries one <see cref="LocalCall"/> to the NodeActor, and its result back to the
+/// caller.
 /// </summary>
+/// <remarks>
+/// The caller must await it exactly once, which releases its admission permit and the memory reserved for a large result. The call
+/// completes with the first of three events: the NodeActor's response, a cancellation, or the node's termination. The object is reused only
+/// in the first case, so that a late response cannot reach the next caller.
+/// </remarks>
 internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IReplyTo, IThreadPoolWorkItem, IValueTaskSource<CommandResult>
 {
     private ManualResetValueTaskSourceCore<CommandResult> _completion;
@@ -45,7 +49,7 @@ internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IR
     private CancellationTokenRegistration _cancellation;
     private int _takenBytes;
 
-    /// <summary>A result, a view or an exception.</summary>
+    /// <summary>The outcome to deliver: a command result, the state on which to run the query, or an exception.</summary>
     private object? _answer;
 
     private enum State
@@ -99,7 +103,7 @@ internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IR
         if (TryEnd(State.Abandoned)) Schedule(new QuorumException(error, message));
     }
 
-    /// <summary>Delivers the answer, and runs the caller's continuation.</summary>
+    /// <summary>Delivers the outcome, and runs the caller's continuation.</summary>
     public void Execute()
     {
         if (_answer is CommandResult result) _completion.SetResult(result);
@@ -160,7 +164,7 @@ internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IR
 
     private void Release()
     {
-        // This waits for a cancellation that is running, which could otherwise end the next call.
+        // Dispose waits for a running cancellation callback, which could otherwise complete the next call.
         _cancellation.Dispose();
         _permit?.Dispose();
         if (_takenBytes > 0) memory.Return(_takenBytes);

@@ -2,7 +2,10 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Node.Instances;
 
-/// <summary>The pool of a node's requests. It also knows those in use, to fail them when the actors stop without answering.</summary>
+/// <summary>
+/// The object pool of a node's <see cref="LocalRequest"/>s. It also tracks those in use, so that they can be failed when the actors stop
+/// without responding.
+/// </summary>
 internal sealed class LocalRequests(MemoryBudget memory)
 {
     public const int MaxUnused = 1024;

@@ -46,8 +46,10 @@ public sealed partial class QuorumBuilder
         return this;
     }
 
-    /// <summary>Stops the program's generic host when the node stops itself after an error. By default, the host continues.</summary>
-    /// <remarks>In both cases, a failure sets <see cref="Environment.ExitCode"/> to 1, unless the program has set another code.</remarks>
+    /// <summary>Stops the application's generic host when the node stops itself after an error. By default, the host continues.</summary>
+    /// <remarks>
+    /// In both cases, a failure sets <see cref="Environment.ExitCode"/> to 1, unless the application has set another code.
+    /// </remarks>
     /// <returns>This builder.</returns>
     public QuorumBuilder StopHostWhenNodeFails()
     {

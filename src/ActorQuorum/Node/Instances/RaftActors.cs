@@ -13,7 +13,14 @@ using Akka.Actor;
 
 namespace ActorQuorum.Node.Instances;
 
-/// <summary>A node's five actors. This is the one place that assembles them, in production and in the simulator.</summary>
+/// <summary>
+/// Creates the five actors of a Raft node, and lets code outside the actor system send them messages. Both production and the simulator
+/// assemble the actors here.
+/// </summary>
+/// <remarks>
+/// The NodeActor routes requests and runs the background tasks, the ElectionActor drives the Raft core, the StorageActor writes and applies
+/// the log, the <see cref="UpkeepActor"/> takes snapshots and maintains the files, and the ClockActor distributes timer ticks.
+/// </remarks>
 internal sealed class RaftActors
 {
     private readonly RequestInbox _inbox = new();
@@ -52,7 +59,10 @@ internal sealed class RaftActors
     /// <summary>Owned by the NodeActor. Other threads may only read the counts.</summary>
     public PendingRequests Pending { get; }
 
-    /// <summary>Null if the node has no processors. Dispose it when the actors have ended.</summary>
+    /// <summary>
+    /// The thread that runs processors (user-defined command handlers), or null if the node has none. Dispose it after the actors have
+    /// terminated.
+    /// </summary>
     public HandlerThread? Handlers { get; }
 
     public int QueuedRequests => _inbox.Count;
@@ -71,7 +81,7 @@ internal sealed class RaftActors
 
     public void Survey(Action<ClusterSurvey> answer) => Context.Node.Tell(new SurveyMembers(answer));
 
-    /// <summary>Hands over leadership, by default to the follower with the highest priority and the most entries.</summary>
+    /// <summary>Transfers leadership, by default to the follower with the highest priority and the most entries.</summary>
     public void HandOver(MemberId successor = default) => Context.Election.Tell(new HandOver(successor));
 
     /// <summary>The first step of a shutdown. The timer would otherwise keep the node and its log from being garbage-collected.</summary>

@@ -9,7 +9,8 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node.Instances;
 
-/// <content>Requests to a node instance. When the instance ends, all unanswered requests fail.</content>
+// Sends requests to the instance's actors and exposes the responses as tasks: commands, queries, diagnostics, snapshot exports and
+// leadership transfers. When the instance stops, all pending requests fail.
 internal sealed partial class RaftInstance
 {
     private static readonly TimeSpan s_inspectionTimeout = TimeSpan.FromSeconds(2);
@@ -17,7 +18,7 @@ internal sealed partial class RaftInstance
 
     private readonly LocalRequests _open;
 
-    /// <summary>Sends a call to the actors. Await the result exactly once, which also returns the permit.</summary>
+    /// <summary>Sends a call to the actors. Await the result exactly once, which also releases the permit.</summary>
     public ValueTask<CommandResult> AskAsync(in LocalCall call, Admission.Permit? permit = null)
     {
         try
@@ -25,7 +26,7 @@ internal sealed partial class RaftInstance
             var request = _open.Rent();
             var answer = request.Open(call with { Reader = Reader }, permit);
 
-            // The request is open before this check, so a stop cannot miss it.
+            // The request is registered before this check, so that a concurrent shutdown cannot miss it.
             if (HasEnded && Refusal("the node has stopped") is var refusal) request.Abandon(refusal.Error, refusal.Message);
             else request.Send(Actors, _services.Options.Limits.RequestTimeout);
             return answer;
@@ -38,8 +39,8 @@ internal sealed partial class RaftInstance
     }
 
     /// <summary>
-    /// Returns the state for a serializable read. Returns null if the actors must be asked: the node is stopping, or a watch may have
-    /// seen a revision that is about to be published.
+    /// Returns the state for a serializable read, or null if the read must go through the actors: the node is stopping or has diverged, or
+    /// a watch may have seen a revision that is not published yet.
     /// </summary>
     public KeyValueView? TryRead()
     {
@@ -106,7 +107,7 @@ internal sealed partial class RaftInstance
         return await result.Task.ConfigureAwait(false);
     }
 
-    /// <summary>Hands over leadership, if a follower can catch up in time.</summary>
+    /// <summary>Transfers leadership, if a follower can catch up in time.</summary>
     /// <param name="timeout">The maximum time to try.</param>
     /// <param name="successor">The next leader. By default, the most up-to-date follower.</param>
     /// <returns>True if this node is no longer the leader.</returns>
@@ -121,7 +122,7 @@ internal sealed partial class RaftInstance
         Actors.View.RoleChanged += OnRoleChanged;
         try
         {
-            // Keep asking, because the core gives up after one election timeout, or immediately if no follower is suitable.
+            // Repeat the request, because the core aborts a transfer after one election timeout, or immediately if no follower is suitable.
             var deadline = Task.Delay(timeout, _services.Time);
             while (Status.Role == Role.Leader && !deadline.IsCompleted && !Completion.IsCompleted)
             {

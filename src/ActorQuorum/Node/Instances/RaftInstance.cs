@@ -15,8 +15,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
-/// Owns a node's storage, actor system and connections, which share one lifetime. When a solo or reset operation replaces the
-/// data directory, the <see cref="QuorumNode"/> stops this instance and starts a new one.
+/// One run of a Raft node: owns its storage, actor system and peer connections, which start and stop together. When a solo or reset
+/// operation replaces the data directory, the <see cref="QuorumNode"/> stops this instance and starts a new one.
 /// </summary>
 internal sealed partial class RaftInstance
 {
@@ -58,7 +58,7 @@ internal sealed partial class RaftInstance
     /// <summary>Completes when the actors have stopped. Faults if an actor or the disk failed.</summary>
     public Task Completion => _environment.Lifetime.Completion;
 
-    /// <summary>The users and roles that the node admits.</summary>
+    /// <summary>The users and roles against which the node authenticates and authorizes clients.</summary>
     public AuthState Auth => _auth.GetState(Actors.View.State);
 
     public bool IsReplayingAuth => _auth.IsReplaying(Actors.View.State);
@@ -80,7 +80,7 @@ internal sealed partial class RaftInstance
     /// <summary>Opens the data directory, starts the actors and listens for the peers.</summary>
     /// <param name="services">The parts that the node keeps from one instance to the next.</param>
     /// <param name="changed">Called when a role or a member's name has changed.</param>
-    /// <param name="repair">Called when the node's state is damaged.</param>
+    /// <param name="repair">Called when the node's state is corrupt and must be discarded.</param>
     /// <param name="reload">Called when the node must load its data directory again.</param>
     /// <param name="isRestart">Whether the new instance replaces an earlier one in this process.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
@@ -173,7 +173,7 @@ internal sealed partial class RaftInstance
         _store.Watches.Stop();
     }
 
-    /// <summary>Refuses new requests, fails the pending ones, closes the log and releases the data directory, in that order.</summary>
+    /// <summary>Rejects new requests, fails the pending ones, closes the log and releases the data directory, in that order.</summary>
     public Task ShutDownAsync(ShutdownReason reason)
     {
         lock (_endGate) return _ending ??= ShutDownCoreAsync(reason);
@@ -199,7 +199,8 @@ internal sealed partial class RaftInstance
         if (!HasEnded) await StopActorAsync(Actors.StopStorage).ConfigureAwait(false);
         await _environment.DisposeAsync().ConfigureAwait(false);
 
-        // A handler that is still running at a clean stop has not crashed the process.
+        // Clear the marker that attributes a crash to the running processor, because a handler that is still running at a clean stop has
+        // not crashed the process.
         if (!Completion.IsFaulted) Actors.Handlers?.Note.End();
         Actors.Handlers?.Dispose();
         if (!Completion.IsFaulted) Actors.Replica.Revisions.Save();

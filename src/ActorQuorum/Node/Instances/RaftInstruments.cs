@@ -10,10 +10,12 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
-/// Publishes a node's counters through System.Diagnostics.Metrics (docs/reference/metrics.md). All instruments except the
-/// histograms are observable. The meter's scope is the node, which distinguishes nodes in the same process.
-/// The page is generated from the descriptions, which end with "Tags: a, b." if the measurements have tags.
+/// Publishes a node's metrics through System.Diagnostics.Metrics. All instruments except the histograms are observable. The meter's scope
+/// is the node, which distinguishes nodes in the same process.
 /// </summary>
+/// <remarks>
+/// docs/reference/metrics.md is generated from the descriptions, which must end with "Tags: a, b." if the measurements have tags.
+/// </remarks>
 internal sealed class RaftInstruments : IDisposable
 {
     public const string MeterName = "ActorQuorum";

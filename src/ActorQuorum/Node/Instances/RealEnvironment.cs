@@ -18,8 +18,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
-/// The environment of real actors: their own actor system, disk threads, and the connections to the other members.
-/// Raft and the constant election both use it.
+/// The runtime in which a node's actors run in production, as opposed to the simulator: a private actor system, disk threads, and the
+/// connections to the other members. Both Raft nodes and the nodes of the broadcast election (<c>aq vote</c>) use it.
 /// </summary>
 internal sealed class RealEnvironment : IAsyncDisposable
 {
@@ -29,7 +29,7 @@ internal sealed class RealEnvironment : IAsyncDisposable
     private ReplicaView? _view;
     private bool _isOpen;
 
-    /// <summary>Takes ownership of the actor system. Messages from peers are refused until <see cref="Open"/>.</summary>
+    /// <summary>Takes ownership of the actor system. Messages from peers are rejected until <see cref="Open"/>.</summary>
     public RealEnvironment(ActorSystem system, PeerOptions peers, TimeProvider time, ILoggerFactory loggers)
     {
         _system = system;
@@ -47,7 +47,7 @@ internal sealed class RealEnvironment : IAsyncDisposable
 
     public ActorHost Actors { get; }
 
-    /// <summary>The program's frame transport, if it has one.</summary>
+    /// <summary>The application's custom transport (an obsolete feature), or null.</summary>
     public FrameNetwork? Frames { get; private init; }
 
     /// <summary>Replaces the disk threads. Set it before the actors start.</summary>
@@ -114,8 +114,8 @@ internal sealed class RealEnvironment : IAsyncDisposable
     }
 
     /// <summary>Starts accepting messages from the other members.</summary>
-    /// <param name="listener">The actor that is told when a connection opens or closes.</param>
-    /// <param name="view">Tells whether a Raft node accepts unknown senders.</param>
+    /// <param name="listener">The actor that is notified when a connection opens or closes.</param>
+    /// <param name="view">The Raft node's published status, which determines whether unknown senders are accepted.</param>
     public void Open(IActorRef listener, ReplicaView? view = null)
     {
         _view = view;

@@ -5,8 +5,9 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
-/// Reports that a former member was restored or recovered too. Neither node counts the other as a member, so they exchange no messages,
-/// and this one must ask. It stops neither, because only the operator knows which has the right data.
+/// Detects split brain after disaster recovery: runs on a restored or recovered node, and reports a problem if a former member was restored
+/// or recovered separately. The two nodes are not members of one cluster and exchange no messages, so this one polls the former members'
+/// client addresses. It stops neither node, because only the operator knows which has the right data.
 /// </summary>
 internal static class RecoveryWatch
 {
@@ -16,10 +17,10 @@ internal static class RecoveryWatch
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);
 
-    /// <summary>Recoveries that are further apart are taken as deliberate.</summary>
+    /// <summary>Recoveries that are further apart than this are assumed to be deliberate.</summary>
     private static readonly TimeSpan s_window = TimeSpan.FromDays(1);
 
-    /// <summary>Runs until all former members are members again, the window has passed, or the node ends.</summary>
+    /// <summary>Runs until all former members are members again, the window has passed, or the node stops.</summary>
     public static async Task RunAsync(Replica node, IReadOnlyList<MemberInfo> former, Task ended)
     {
         while (await Task.WhenAny(ended, Task.Delay(s_period)).ConfigureAwait(false) != ended)

@@ -4,7 +4,10 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node.Instances;
 
-/// <summary>Updates the <see cref="StartProgress"/> of an instance until the instance has started or ended.</summary>
+/// <summary>
+/// Tracks a starting <see cref="RaftInstance"/> until it has replayed its log and caught up with the leader, or has stopped. It keeps the
+/// <see cref="StartProgress"/> that operators see up to date, and signals when <c>QuorumNode.StartAsync</c> may return.
+/// </summary>
 internal sealed class StartWatch
 {
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(50);
@@ -13,11 +16,11 @@ internal sealed class StartWatch
 
     public StartWatch(RaftInstance instance, TimeProvider time) => _ = RunAsync(instance, time);
 
-    /// <summary>Completes when a long replay has ended, or cannot go on without other members. It never faults.</summary>
+    /// <summary>Completes when a long log replay has finished, or cannot continue without other members. It never faults.</summary>
     public Task Replayed => _replayed.Task;
 
-    /// <summary>A follower knows the commit index only as far as its own log reaches, so it asks the leader.</summary>
-    /// <returns>Null if the leader has not answered.</returns>
+    /// <summary>Gets the leader's commit index, because a follower knows it only as far as its own log reaches.</summary>
+    /// <returns>Null if the leader has not responded.</returns>
     private static async Task<long?> AskForCommitIndexAsync(RaftInstance instance)
     {
         var core = instance.Actors.View.Core;
@@ -27,7 +30,7 @@ internal sealed class StartWatch
             var survey = await instance.SurveyAsync(CancellationToken.None).ConfigureAwait(false);
             if (survey.FindCommitIndex(core.Leader) is { } index) return index;
 
-            // The survey times out on a slow link. A linearizable read waits longer, and succeeds once this node has caught up.
+            // The status poll times out on a slow link. A linearizable read waits longer, and succeeds once this node has caught up.
             var barrier = new LocalCall(RequestKind.Query, ReadProbe.Barrier, CancellationToken.None)
             {
                 Read = static (view, call) => new(view.Query(call.Payload)),
@@ -56,7 +59,7 @@ internal sealed class StartWatch
                 await Task.Delay(s_period, time).ConfigureAwait(false);
                 if (progress.LeaderIndex is not null || view.Core.Leader.IsNone) continue;
 
-                // Do not wait for the answer, because the progress reports must continue.
+                // Do not await the query yet, because the progress reports must continue.
                 question ??= AskForCommitIndexAsync(instance);
                 if (!question.IsCompleted) continue;
                 progress.LeaderIndex = await question.ConfigureAwait(false);

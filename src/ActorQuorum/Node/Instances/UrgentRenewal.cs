@@ -5,7 +5,10 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node.Instances;
 
-/// <summary>Takes the answer to a keep-alive from the actors to its holder, without the thread pool.</summary>
+/// <summary>
+/// Delivers the result of a lease keep-alive (or a related query) from the actors to the lease's holder on a dedicated thread, so that a
+/// starved thread pool cannot make the holder lose its lease. A failure is delivered as null.
+/// </summary>
 internal sealed class UrgentRenewal(UrgentQuery query) : IReplyTo
 {
     public void Answer(CommandResult result) => UrgentThreads.Run(() => query.Done(result));

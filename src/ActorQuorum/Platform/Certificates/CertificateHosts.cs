@@ -2,7 +2,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Platform.Certificates;
 
-/// <summary>Tells the certificates of hosts from those of users.</summary>
+/// <summary>Checks the host names in a certificate, which distinguish a node's certificate from a user's.</summary>
 internal static class CertificateHosts
 {
     /// <summary>Whether a client that dials the host would accept the certificate's names.</summary>
@@ -13,8 +13,8 @@ internal static class CertificateHosts
     }
 
     /// <summary>
-    /// Whether the certificate has a host among its subject alternative names. Its extended key usage is no such evidence, because by
-    /// default both <c>openssl x509 -req</c> and cfssl issue users' certificates that are also valid for servers.
+    /// Whether the certificate has a host among its subject alternative names, and is therefore a node's. The extended key usage cannot
+    /// show this, because by default both <c>openssl x509 -req</c> and cfssl issue user certificates that are also valid for servers.
     /// </summary>
     public static bool ListsHosts(this X509Certificate2 certificate) => certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
         .Any(names => names.EnumerateDnsNames().Any(name => name.Length > 0) || names.EnumerateIPAddresses().Any());

@@ -2,9 +2,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Platform.Certificates;
 
-/// <summary>Refuses some of the certificates that an authority has signed.</summary>
-/// <param name="section">The settings, for messages.</param>
-/// <param name="revoked">The files of revoked certificates that are in force.</param>
+/// <summary>
+/// The checks that a port applies to a certificate whose chain is already valid: it must not be revoked, and must have an allowed common
+/// name or host name if those are configured.
+/// </summary>
+/// <param name="section">The name of the configuration section, for messages.</param>
+/// <param name="revoked">The certificate revocation lists in force.</param>
 /// <param name="commonNames">The allowed common names.</param>
 /// <param name="hostNames">The allowed hosts. If there are neither hosts nor common names, all names are allowed.</param>
 internal sealed class CertificateRules(
@@ -18,7 +21,7 @@ internal sealed class CertificateRules(
             ? $"has \"{wrong}\", which is neither a host name nor an IP address. Write each in full, without a port."
             : null;
 
-    /// <summary>Returns why a certificate with a valid chain is refused, or null.</summary>
+    /// <summary>Returns why a certificate with a valid chain is rejected, or null.</summary>
     public string? Check(X509Certificate2 certificate, X509Chain? chain)
     {
         if (revoked.Count > 0 && CheckRevocation(ChainLink.ListAll(certificate, chain)) is { } refusal) return refusal;
@@ -28,7 +31,7 @@ internal sealed class CertificateRules(
     public bool IsAllowed(X509Certificate2 certificate) =>
         (commonNames.Count == 0 && hostNames.Count == 0) || HasAllowedName(certificate) || HasAllowedHost(certificate);
 
-    /// <summary>Returns the refusal if a certificate of the chain is revoked, or null.</summary>
+    /// <summary>Returns the reason for rejection if a certificate of the chain is revoked, or null.</summary>
     public string? CheckRevocation(ChainLink[] chain) => Array.Find(chain, link => revoked.Any(file => file.Contains(link))) is { } listed
         ? $"its certificate is revoked: {section}.revocation-list has the serial number {Convert.ToHexString(listed.SerialBytes)}"
         : null;

@@ -3,10 +3,13 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Platform.Certificates;
 
-/// <summary>Identifies a certificate in a revocation list. Unlike a chain, it stays valid after the handshake.</summary>
+/// <summary>
+/// The data needed to look up one certificate of a chain in a revocation list. Unlike an <see cref="X509Chain"/>, it stays valid after the
+/// TLS handshake, so that open connections can be checked again when the list changes.
+/// </summary>
 /// <param name="SerialBytes">The serial number.</param>
 /// <param name="IssuerName">The issuer, as the certificate spells it.</param>
-/// <param name="IssuerBytes">The certificate that has signed it, if that is known.</param>
+/// <param name="IssuerBytes">The issuer's certificate in DER format, if known.</param>
 internal sealed record ChainLink(byte[] SerialBytes, string IssuerName, byte[]? IssuerBytes)
 {
     public BigInteger Serial => new(SerialBytes, isUnsigned: true, isBigEndian: true);

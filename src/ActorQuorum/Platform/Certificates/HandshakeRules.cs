@@ -5,7 +5,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Platform.Certificates;
 
-/// <summary>The versions of TLS and the cipher suites that a port accepts. A rule that the platform cannot enforce is an error.</summary>
+/// <summary>
+/// The TLS versions and cipher suites that a port accepts, parsed from its <c>min-version</c> and <c>cipher-suites</c> settings. A setting
+/// that the platform cannot enforce is an error.
+/// </summary>
 internal sealed class HandshakeRules
 {
     /// <summary>Windows Server 2022 is the first Windows with TLS 1.3.</summary>
@@ -14,8 +17,9 @@ internal sealed class HandshakeRules
     private static readonly TlsCipherSuite[] s_tls13Suites =
         [TlsCipherSuite.TLS_AES_128_GCM_SHA256, TlsCipherSuite.TLS_AES_256_GCM_SHA384, TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256];
 
+    /// <summary>Parses the settings.</summary>
     /// <param name="minVersion">1.2 or 1.3. Null or empty leaves the choice to the operating system.</param>
-    /// <param name="cipherSuites">The names from the IANA registry. None leave the choice to the operating system.</param>
+    /// <param name="cipherSuites">Names from the IANA registry. An empty list leaves the choice to the operating system.</param>
     /// <param name="fail">Creates the error from the key of a setting and its problem.</param>
     public HandshakeRules(string? minVersion, IReadOnlyList<string> cipherSuites, Func<string, string, Exception> fail)
     {
@@ -27,7 +31,7 @@ internal sealed class HandshakeRules
 
     public CipherSuitesPolicy? Suites { get; }
 
-    /// <summary>Whether one of the listed suites of TLS 1.2 works with a certificate's key. Those of TLS 1.3 work with any.</summary>
+    /// <summary>Whether one of the listed TLS 1.2 suites works with a certificate's key type. TLS 1.3 suites work with any key.</summary>
     public bool Fits(X509Certificate2 certificate)
     {
         if (!OperatingSystem.IsLinux() || Suites is null) return true;
@@ -53,7 +57,7 @@ internal sealed class HandshakeRules
         };
     }
 
-    /// <summary>As in etcd, a list of suites for TLS 1.2 leaves those of TLS 1.3 on.</summary>
+    /// <summary>Parses the cipher suites. As in etcd, a list with only TLS 1.2 suites leaves the TLS 1.3 suites enabled.</summary>
     private static CipherSuitesPolicy ReadSuites(IReadOnlyList<string> names, SslProtocols protocols, Func<string, Exception> fail)
     {
         if (!OperatingSystem.IsLinux())
@@ -73,7 +77,9 @@ internal sealed class HandshakeRules
     }
 #pragma warning restore CA5398
 
-    /// <summary>Go, and therefore etcd, also accepts the suites with ChaCha20 without their last word.</summary>
+    /// <summary>
+    /// Parses a suite's name. Like Go, and therefore etcd, it also accepts the ChaCha20 suites without their <c>_SHA256</c> suffix.
+    /// </summary>
     private static TlsCipherSuite? FindSuite(string name)
     {
         var full = name.EndsWith("_POLY1305", StringComparison.OrdinalIgnoreCase) ? $"{name}_SHA256" : name;

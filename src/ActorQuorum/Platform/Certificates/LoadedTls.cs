@@ -4,12 +4,18 @@ using ActorQuorum.Tls;
 
 namespace ActorQuorum.Platform.Certificates;
 
-/// <summary>The certificates and lists that a port uses at one moment.</summary>
+/// <summary>
+/// An immutable snapshot of a port's TLS material: its certificate, trusted CAs and certificate revocation lists (CRLs), with their expiry
+/// times and any inconsistencies. <see cref="PortTls"/> creates a new one whenever a file is reloaded.
+/// </summary>
 internal sealed class LoadedTls
 {
     private readonly PortTlsSettings _settings;
 
-    /// <summary>A member can list only the others' names. So its own name is required only if an earlier certificate had one.</summary>
+    /// <summary>
+    /// Whether this node's own certificate must have an allowed name. A member may list only the other members' names, so this is required
+    /// only once one of its own certificates has matched the list.
+    /// </summary>
     private readonly bool _listsItself;
 
     public LoadedTls(
@@ -36,7 +42,10 @@ internal sealed class LoadedTls
 
     public HandshakeRules Handshake => _settings.Handshake;
 
-    /// <summary>The lists of the file, and earlier ones that it has dropped. So a wrong file readmits nobody.</summary>
+    /// <summary>
+    /// The CRLs in the file, plus earlier CRLs that the file no longer covers, so that deploying a wrong file does not readmit a revoked
+    /// certificate.
+    /// </summary>
     public IReadOnlyList<RevokedCertificates> Lists { get; }
 
     public CertificateRules Rules { get; }
@@ -46,7 +55,10 @@ internal sealed class LoadedTls
     /// <summary>The ways in which the files and the settings contradict each other.</summary>
     public IReadOnlyList<TlsFault> Faults { get; }
 
-    /// <summary>The CA must have signed a member's certificate, directly or through intermediate ones that the peer presented.</summary>
+    /// <summary>
+    /// Validates another member's certificate. A trusted CA must have signed it, directly or through intermediate certificates that the
+    /// peer presented.
+    /// </summary>
     public CertificateVerdict JudgeMember(X509Certificate? certificate, X509Chain? presentedChain)
     {
         if (certificate is not X509Certificate2 member) return new("it presented no certificate");
@@ -65,7 +77,7 @@ internal sealed class LoadedTls
         yield return new(_settings.Certificate, Expiry.Of(Certificate), IsAuthority: false);
         if (_settings.Authority is not { } file) yield break;
 
-        // During a change of the authority, the file has two. The one that has signed the node's certificate counts.
+        // During a CA rotation the file has two CAs. Report the one that signed the node's certificate.
         var issuers = Certificate.IntermediateCertificates.Append(Certificate.TargetCertificate).Select(link => link.Issuer).ToList();
         var inUse = Authorities.MaxBy(authority => (issuers.Contains(authority.Subject), authority.NotAfter))!;
         yield return new(file, Expiry.Of(inUse), IsAuthority: true);
@@ -119,7 +131,7 @@ internal sealed class LoadedTls
         var own = Certificate.TargetCertificate;
         using var chain = CertificateFile.CreateServerChain(Authorities, [.. Certificate.IntermediateCertificates]);
 
-        // The result is kept, so it must not depend on the time.
+        // The result is cached, so it must not depend on the current time.
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
         if (!chain.BuildToAnchor(own)) return $"is not a member certificate from a CA in {_settings.Authority!.Name}";
         if (Rules.CheckRevocation(ChainLink.ListAll(own, chain)) is not null) return "is revoked";
@@ -129,14 +141,17 @@ internal sealed class LoadedTls
     }
 }
 
+/// <summary>When the certificate or CA certificate in a configured file expires.</summary>
 internal sealed record CertificateEnd(FileSetting File, Expiry Expiry, bool IsAuthority)
 {
     public DateTimeOffset Time => Expiry.Time;
 }
 
+/// <summary>A problem with a port's TLS files, and its remedy, for the operator.</summary>
 internal sealed record TlsFault(string Description, string Remedy);
 
-/// <param name="Refusal">Why the other side's certificate is refused, or null.</param>
+/// <summary>The result of validating a peer's certificate.</summary>
+/// <param name="Refusal">Why the certificate is rejected, or null if it is accepted.</param>
 internal sealed record CertificateVerdict(string? Refusal)
 {
     public ChainLink[] Chain { get; init; } = [];

@@ -7,8 +7,9 @@ using ActorQuorum.Tls;
 namespace ActorQuorum.Platform.Certificates;
 
 /// <summary>
-/// Keeps the TLS files of a port loaded, and closes the connections of revoked certificates. The certificate, the authorities and the
-/// revocation list are reloaded separately, so that a bad file holds up no other.
+/// Manages the TLS files of the client port or the peer port: reloads them when they change, without a restart, and closes the connections
+/// whose certificates become revoked. The certificate, the CAs and the revocation list are reloaded separately, so that one bad file does
+/// not block the others.
 /// </summary>
 internal sealed class PortTls : IDisposable
 {
@@ -58,7 +59,7 @@ internal sealed class PortTls : IDisposable
     /// <summary>Starts the periodic checks.</summary>
     public void Start() => _timer = _time.CreateTimer(state => _ = CheckAsync(), null, CheckPeriod, CheckPeriod);
 
-    /// <summary>Obeys the revocation lists that an earlier process has saved in a directory, and saves later ones there.</summary>
+    /// <summary>Enforces the revocation lists that an earlier process saved in a directory, and saves later ones there.</summary>
     public void KeepListsIn(string directory)
     {
         if (_lists is null || _saved is not null) return;
@@ -76,7 +77,9 @@ internal sealed class PortTls : IDisposable
 
     public void Dispose() => _timer?.Dispose();
 
-    /// <summary>Returns the files for a new connection. It waits for the disk for at most a second.</summary>
+    /// <summary>
+    /// Reloads any changed files, and returns the TLS material for a new connection. It waits for the disk for at most a second.
+    /// </summary>
     public async Task<LoadedTls> RefreshAsync()
     {
         var refresh = RefreshFilesAsync();
@@ -86,14 +89,17 @@ internal sealed class PortTls : IDisposable
         return _loaded;
     }
 
-    /// <summary>Calls <paramref name="close"/> with the reason if the chain is revoked before the result is disposed.</summary>
+    /// <summary>
+    /// Monitors an open connection until the result is disposed, and calls <paramref name="close"/> with the reason if its certificate
+    /// chain is revoked.
+    /// </summary>
     public IDisposable? Watch(ChainLink[] chain, Action<string> close)
     {
         if (_lists is null || chain.Length == 0) return null;
         var connection = new WatchedConnection(this, chain, close);
         _connections[connection] = true;
 
-        // The list can have changed during the handshake.
+        // The revocation list may have changed during the handshake.
         connection.CloseIfRevoked();
         return connection;
     }

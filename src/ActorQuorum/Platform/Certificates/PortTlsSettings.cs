@@ -2,9 +2,10 @@ using ActorQuorum.Tls;
 
 namespace ActorQuorum.Platform.Certificates;
 
-/// <summary>The TLS settings of the client port or the peer port.</summary>
+/// <summary>The TLS settings of the client port or the peer port, in the common form that <see cref="PortTls"/> loads.</summary>
 internal sealed class PortTlsSettings
 {
+    /// <summary>The name of the configuration section, for messages.</summary>
     public required string Section { get; init; }
 
     public required HandshakeRules Handshake { get; init; }
@@ -30,6 +31,7 @@ internal sealed class PortTlsSettings
 /// <summary>A setting that names a file.</summary>
 internal sealed record FileSetting(string Name, string Path)
 {
+    /// <summary>Reads the file, and names the setting in any error.</summary>
     /// <exception cref="IOException">The file cannot be used.</exception>
     public T Read<T>(Func<string, T> read)
     {

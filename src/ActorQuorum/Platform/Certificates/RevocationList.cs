@@ -5,7 +5,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Platform.Certificates;
 
-/// <summary>One certificate revocation list (CRL, RFC 5280 §5.1): the certificates that it revokes, and its scope.</summary>
+/// <summary>
+/// Parses one certificate revocation list (CRL, RFC 5280 §5.1): the certificates that it revokes, and its scope.
+/// <see cref="RevokedCertificates"/> uses it to check certificates, and to decide whether a reloaded CRL replaces an earlier one.
+/// </summary>
 internal sealed class RevocationList
 {
     private const string DeltaIndicatorId = "2.5.29.27";
@@ -47,7 +50,7 @@ internal sealed class RevocationList
         _signedBytes = signed.PeekEncodedValue();
         var list = signed.ReadSequence();
 
-        // Both parts name the algorithm of the signature. The list can begin with a version.
+        // The outer and the inner sequence both name the signature algorithm. The inner one may begin with a version.
         _algorithm = signed.ReadSequence().ReadObjectIdentifier();
         Signature = signed.ReadBitString(out _);
         if (list.PeekTag() == Asn1Tag.Integer) list.ReadEncodedValue();
@@ -71,7 +74,10 @@ internal sealed class RevocationList
 
     public bool IsEmpty => _entries.Count == 0;
 
-    /// <summary>Some tools spell the issuer differently in a CRL. Its signature then shows whose CRL it is.</summary>
+    /// <summary>
+    /// Whether this CRL revokes a certificate. Some tools spell the issuer differently in a CRL, in which case its signature shows which CA
+    /// issued it.
+    /// </summary>
     public bool Contains(ChainLink link) => _entries.Contains(new(link.IssuerName, link.Serial))
         || (_entries.Contains(new(OtherIssuer: null, link.Serial)) && (Issuer == link.IssuerName || IsSignedBy(link.IssuerBytes)));
 
@@ -80,11 +86,16 @@ internal sealed class RevocationList
 
     public bool RevokesAllOf(RevocationList other) => _entries.IsSupersetOf(other._entries);
 
-    /// <summary>Whether this CRL lists every revoked certificate in the other CRL's scope, so that its omissions are facts.</summary>
+    /// <summary>
+    /// Whether this CRL is complete for the other CRL's scope, so that a certificate that it omits is known not to be revoked.
+    /// </summary>
     public bool CoversScopeOf(RevocationList other) => !IsDelta && !_isIndirect && !_hasUnknownExtension && !other._isIndirect
         && (_partition.Length == 0 || _partition.AsSpan().SequenceEqual(other._partition));
 
-    /// <summary>A base CRL can have the same time as its delta CRL, and still lack the delta's entries.</summary>
+    /// <summary>
+    /// Whether this CRL is at least as recent as the other. It must be strictly newer than a delta CRL, because a base CRL with the same
+    /// time can lack the delta's entries.
+    /// </summary>
     public bool Follows(RevocationList other) => other.IsDelta ? _issuedAt > other._issuedAt : _issuedAt >= other._issuedAt;
 
     private static bool IsTime(Asn1Tag tag) => tag == Asn1Tag.UtcTime || tag == Asn1Tag.GeneralizedTime;

@@ -5,8 +5,10 @@ using ActorQuorum.Tls;
 
 namespace ActorQuorum.Platform.Certificates;
 
-/// <summary>The certificates in a file of revocation lists (RFC 5280 §5.1).</summary>
-/// <remarks>The file is trusted, like that of the authorities. So a list needs no valid signature, and never expires.</remarks>
+/// <summary>
+/// The certificate revocation lists (CRLs, RFC 5280 §5.1) in one file, against which a port checks its peers' certificates.
+/// </summary>
+/// <remarks>The file is trusted, like the CA file, so a CRL needs no valid signature and never expires.</remarks>
 internal sealed class RevokedCertificates
 {
     private const int MaxFileBytes = 16 << 20;
@@ -37,15 +39,17 @@ internal sealed class RevokedCertificates
     /// <summary>Returns the lists in DER format.</summary>
     public IEnumerable<byte> Encode() => _lists.SelectMany(list => list.Encoded.ToArray());
 
-    /// <summary>Returns the issuer of a list that one of the authorities has made, or null.</summary>
+    /// <summary>Returns the issuer of a CRL that one of the CAs has issued, or null.</summary>
     public string? FindTrustedIssuer(IReadOnlyList<X509Certificate2> authorities) =>
         _lists.Find(list => authorities.Any(list.IsFrom))?.Issuer;
 
-    /// <summary>Returns the issuer of a list that none of the authorities has made, or null. Two authorities can share a name.</summary>
+    /// <summary>
+    /// Returns the issuer of a CRL that none of the CAs has issued, or null. Signatures are compared, because two CAs can share a name.
+    /// </summary>
     public string? FindForeignIssuer(IReadOnlyList<X509Certificate2> authorities) =>
         _lists.Find(list => !authorities.Any(list.IsFrom))?.Issuer;
 
-    /// <summary>Returns the issuer of a delta CRL that has no base CRL beside it, or null.</summary>
+    /// <summary>Returns the issuer of a delta CRL whose base CRL is not in the file, or null.</summary>
     public string? FindDeltaWithoutBase() =>
         _lists.Find(delta => delta.IsDelta && !_lists.Exists(list => !list.IsDelta && list.Issuer == delta.Issuer))?.Issuer;
 

@@ -3,13 +3,16 @@ using ActorQuorum.Tls;
 
 namespace ActorQuorum.Platform.Certificates;
 
-/// <summary>Keeps the revocation lists of a port in the data directory, so that a restart with a wrong list changes nothing.</summary>
+/// <summary>
+/// Saves the certificate revocation lists that a port enforces in the data directory, so that restarting with a wrong or outdated list does
+/// not readmit revoked certificates.
+/// </summary>
 internal sealed class SavedRevocations(string path)
 {
     private LoadedTls? _saved;
     private int _isSaving;
 
-    /// <summary>Returns null if the file is missing or damaged.</summary>
+    /// <summary>Returns null if the file is missing or corrupt.</summary>
     public RevokedCertificates? Read()
     {
         try
@@ -22,7 +25,7 @@ internal sealed class SavedRevocations(string path)
         }
     }
 
-    /// <summary>Does nothing while another call waits for the disk.</summary>
+    /// <summary>Saves the lists if they have changed. Does nothing while another call is still writing.</summary>
     public void Save(LoadedTls loaded)
     {
         if (loaded == _saved || Interlocked.Exchange(ref _isSaving, 1) == 1) return;
@@ -39,7 +42,7 @@ internal sealed class SavedRevocations(string path)
         }
         catch (Exception cause) when (cause is IOException or UnauthorizedAccessException)
         {
-            // The node can do without the file, and the next check tries again.
+            // The file is not essential, and the next periodic check retries.
         }
         finally
         {

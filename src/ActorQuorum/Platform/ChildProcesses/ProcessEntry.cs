@@ -4,7 +4,10 @@ using System.Text;
 
 namespace ActorQuorum.Platform.ChildProcesses;
 
-/// <summary>A process as Linux describes it in <c>/proc</c>.</summary>
+/// <summary>
+/// A process as Linux describes it in <c>/proc</c>. <see cref="ProcessTree"/> uses it to find and signal the descendants of a child
+/// process.
+/// </summary>
 /// <param name="Id">The process id.</param>
 /// <param name="Parent">The id of the parent.</param>
 /// <param name="Session">The id of the session.</param>
@@ -52,6 +55,9 @@ internal sealed partial record ProcessEntry(int Id, int Parent, int Session, lon
         var fields = text[(text.LastIndexOf(')') + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (fields.Length < 31) return null;
         var id = text[..text.IndexOf(' ', StringComparison.Ordinal)];
+
+        // The indexes are those of proc(5) minus 3: ppid, session, starttime, state, and the mask of ignored signals, whose bit 0 is
+        // SIGHUP.
         return new(
             (int)Parse(id), (int)Parse(fields[1]), (int)Parse(fields[3]), Parse(fields[19]),
             IsZombie: fields[0] is "Z" or "X", IgnoresHangup: (Parse(fields[30]) & 1) != 0);

@@ -2,9 +2,12 @@ using System.Diagnostics;
 
 namespace ActorQuorum.Platform.ChildProcesses;
 
-/// <summary>Finds and stops some processes and all their descendants. It needs <see cref="ProcessEntry.IsSupported"/>.</summary>
+/// <summary>
+/// Finds, signals and kills child processes together with all their descendants, so that a stopped script or command leaves nothing
+/// running. It works only where <see cref="ProcessEntry.IsSupported"/> is true.
+/// </summary>
 /// <param name="isRoot">Selects the processes whose descendants belong to the tree. It must select only what this process started.</param>
-/// <param name="isWork">Selects the members that must end. The others are neither signalled nor waited for.</param>
+/// <param name="isWork">Selects the processes of the tree that must terminate. The others are neither signalled nor waited for.</param>
 internal sealed class ProcessTree(Func<ProcessEntry, bool> isRoot, Func<ProcessEntry, bool> isWork)
 {
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(20);
@@ -12,12 +15,13 @@ internal sealed class ProcessTree(Func<ProcessEntry, bool> isRoot, Func<ProcessE
     // A process that belongs to another user, or is blocked on faulty hardware, may never exit.
     private static readonly TimeSpan s_killTimeout = TimeSpan.FromSeconds(2);
 
-    // A process stays in the tree after its parent has exited.
+    // The known processes, remembered so that a process stays in the tree after its parent has exited.
     private HashSet<(int Id, long StartTime)> _members = [];
 
-    /// <summary>Runs before each search.</summary>
+    /// <summary>Runs before each scan of the processes.</summary>
     public Action? BeforeSearch { get; init; }
 
+    /// <summary>Sends a signal to the processes.</summary>
     /// <returns>The number of processes that were signalled.</returns>
     public int Signal(int signal)
     {
@@ -54,7 +58,7 @@ internal sealed class ProcessTree(Func<ProcessEntry, bool> isRoot, Func<ProcessE
         return [];
     }
 
-    /// <summary>Lists parents before their children, so that a script is signalled before it can react to the end of a child.</summary>
+    /// <summary>Lists parents before their children, so that a script is signalled before it can react to a child's exit.</summary>
     private List<ProcessEntry> Find()
     {
         BeforeSearch?.Invoke();

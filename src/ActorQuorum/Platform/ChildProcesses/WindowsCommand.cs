@@ -5,7 +5,10 @@ using System.Text.RegularExpressions;
 
 namespace ActorQuorum.Platform.ChildProcesses;
 
-/// <summary>Starts what a Windows shell would start for a command. Windows itself finds and runs only programs.</summary>
+/// <summary>
+/// Resolves a command as a Windows shell would: searches PATH, tries the known extensions, and runs batch files through cmd.exe and
+/// PowerShell scripts through PowerShell. Process.Start by itself runs only executables.
+/// </summary>
 /// <param name="folders">Where to look for a command without a folder, in order.</param>
 /// <param name="systemFolder">The folder of cmd.exe and Windows PowerShell.</param>
 internal sealed partial class WindowsCommand(IReadOnlyList<string> folders, string systemFolder)
@@ -17,8 +20,8 @@ internal sealed partial class WindowsCommand(IReadOnlyList<string> folders, stri
     private static readonly SearchValues<char> s_plain =
         SearchValues.Create(@"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:/\@+*?");
 
-    /// <summary>On other systems, the command is started as it is.</summary>
-    /// <exception cref="Win32Exception">A batch file cannot get one of the arguments.</exception>
+    /// <summary>Returns the start information for a command. On other systems, the command is used unchanged.</summary>
+    /// <exception cref="Win32Exception">An argument cannot be passed to a batch file.</exception>
     public static ProcessStartInfo CreateStartInfo(string command, IReadOnlyList<string> arguments)
     {
         if (!OperatingSystem.IsWindows()) return new(command, arguments);
@@ -54,8 +57,8 @@ internal sealed partial class WindowsCommand(IReadOnlyList<string> folders, stri
     private static string QuoteIfNeeded(string word) => word.Length > 0 && !word.AsSpan().ContainsAnyExcept(s_plain) ? word : Quote(word);
 
     /// <summary>
-    /// Keeps a word from becoming a command. Quotes protect all characters of cmd.exe except the percent sign. An empty part of a variable
-    /// after each percent sign keeps it from forming the name of another one.
+    /// Quotes an argument for cmd.exe, to prevent command injection. Quotes protect all special characters except the percent sign, so each
+    /// percent sign is followed by <c>%cd:~,%</c>, which expands to nothing and keeps it from starting an environment variable's name.
     /// </summary>
     private static string Quote(string word)
     {

@@ -9,7 +9,10 @@ namespace ActorQuorum.Platform.Files;
 /// <summary>Computes CRC-32C (Castagnoli) checksums.</summary>
 internal static class Crc32C
 {
-    /// <summary>The processor computes three checksums in the time of one, so long input goes in three stripes.</summary>
+    /// <summary>
+    /// The CPU pipelines three CRC instructions in the time of one, so long input is processed as three interleaved stripes of this many
+    /// 64-bit words, whose checksums are then combined.
+    /// </summary>
     private const int StripeWords = 512;
 
     /// <summary>Updates the running checksum <paramref name="crc"/> with more bytes. Pass 0 to start a new checksum.</summary>
@@ -19,7 +22,7 @@ internal static class Crc32C
     {
         crc = ~crc;
 
-        // In a native build, BitOperations would ask for the instruction again for each word.
+        // Use the intrinsic directly, because under Native AOT, BitOperations would check for CPU support again for each word.
         if (Sse42.X64.IsSupported)
         {
             crc = AppendWords(crc, MemoryMarshal.Cast<byte, ulong>(bytes));
@@ -61,7 +64,10 @@ internal static class Crc32C
         return (uint)crc;
     }
 
-    /// <summary>Moves a checksum past a stripe of zeros. That is linear, so a table for each of its bytes is enough.</summary>
+    /// <summary>
+    /// Advances a checksum over one stripe of zero bytes, in order to combine stripes. The operation is linear, so one lookup table for
+    /// each byte of the checksum is enough.
+    /// </summary>
     private static class Zeros
     {
         private static readonly uint[] s_tables = CreateTables();

@@ -1,8 +1,9 @@
 namespace ActorQuorum.Platform.Files;
 
 /// <summary>
-/// The file descriptors of a process (docs/reference/capacity.md, "File descriptors"). Storage reserves its bounded needs, and a
-/// connection is accepted only if those stay free. The use by the runtime and the program is measured. Any thread can use it.
+/// Budgets the file descriptors of a process, so that client connections cannot exhaust those that storage and peer connections need.
+/// Storage reserves a fixed number, the use by the runtime and the application is measured, and a connection is accepted only if the
+/// reserves stay free. Thread-safe. See docs/reference/capacity.md, "File descriptors".
 /// </summary>
 /// <param name="limit">The most descriptors that the process can open.</param>
 /// <param name="countOpen">Counts the open descriptors.</param>
@@ -27,7 +28,7 @@ internal sealed class DescriptorAccount(int limit, Func<int> countOpen, TimeProv
 
     public static DescriptorAccount Unlimited { get; } = new(int.MaxValue, static () => 0);
 
-    /// <summary>The account of this process.</summary>
+    /// <summary>The budget of this process.</summary>
     public static DescriptorAccount Process { get; } =
         DescriptorLimit.Read() is { } found ? new(found, () => DescriptorLimit.CountOpen(found), TimeProvider.System) : Unlimited;
 
@@ -41,7 +42,7 @@ internal sealed class DescriptorAccount(int limit, Func<int> countOpen, TimeProv
     /// <summary>How many connections to the peer port may be waiting for their handshake.</summary>
     public int MaxPeerHandshakes => Math.Max(limit / 32, 8);
 
-    /// <summary>The descriptors in use, as of the last <see cref="Count"/>, with the connections since then.</summary>
+    /// <summary>The descriptors in use: the current connections, plus all others as of the last <see cref="Count"/>.</summary>
     public int Used => Volatile.Read(ref _others) + Volatile.Read(ref _connections);
 
     /// <summary>How many more clients can connect. Negative if the node's own reserve is not free.</summary>
@@ -49,7 +50,7 @@ internal sealed class DescriptorAccount(int limit, Func<int> countOpen, TimeProv
 
     public int RoomForPeers => limit - Used - Volatile.Read(ref _reserved) - RuntimeFiles - Math.Min(MaxPeerHandshakes, 64);
 
-    /// <summary>Keeps descriptors free of connections. A negative count returns them.</summary>
+    /// <summary>Reserves descriptors, so that connections cannot use them. A negative count releases them.</summary>
     public void Reserve(int count) => Interlocked.Add(ref _reserved, count);
 
     public void AddConnection() => Interlocked.Increment(ref _connections);
@@ -66,7 +67,7 @@ internal sealed class DescriptorAccount(int limit, Func<int> countOpen, TimeProv
             if (isFresh || Interlocked.CompareExchange(ref _countedAt, now, last) != last) return Used;
         }
 
-        // Connections come and go during the count. The lower number errs toward fewer free descriptors.
+        // Connections open and close during the count. Subtracting the lower number errs toward fewer free descriptors.
         var (before, open) = (Volatile.Read(ref _connections), countOpen());
         Volatile.Write(ref _others, Math.Max(0, open - Math.Min(before, Volatile.Read(ref _connections))));
         return Used;

@@ -2,7 +2,9 @@ using System.Runtime.InteropServices;
 
 namespace ActorQuorum.Platform.Files;
 
-/// <summary>Asks Linux and macOS about the file descriptors of this process. Windows has no limit.</summary>
+/// <summary>
+/// Reads this process's file descriptor limit and usage on Linux and macOS, for <see cref="DescriptorAccount"/>. Windows has no such limit.
+/// </summary>
 internal static partial class DescriptorLimit
 {
     /// <summary>Returns the soft limit, or null if there is none.</summary>
@@ -16,7 +18,7 @@ internal static partial class DescriptorLimit
         return GetLimit(resource, limits) == 0 && limits[0] < int.MaxValue ? (int)limits[0] : null;
     }
 
-    /// <summary>Counts the open descriptors. Returns <paramref name="limit"/> if there is none left for that.</summary>
+    /// <summary>Counts the open descriptors. Returns <paramref name="limit"/> if no descriptor is left for the counting itself.</summary>
     public static int CountOpen(int limit)
     {
         try

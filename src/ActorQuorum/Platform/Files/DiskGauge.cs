@@ -14,31 +14,44 @@ internal enum DiskSpace
 }
 
 /// <summary>The sizes of a node's files.</summary>
-/// <param name="OwnBytes">Its log, its snapshot and its value files.</param>
-/// <param name="FileBytes">Its largest value file.</param>
-/// <param name="StoreBytes">The space that its store counts for.</param>
+/// <param name="OwnBytes">The total size of its log, snapshot and value files.</param>
+/// <param name="FileBytes">The size of its largest value file.</param>
+/// <param name="StoreBytes">The disk space that its store needs, which is compared with the cluster's limit.</param>
 internal readonly record struct DiskUse(long OwnBytes, long FileBytes, long StoreBytes);
 
 /// <summary>
-/// The account of a node's disk (docs/reference/capacity.md, "Disk space"). It measures the free space, and derives how large the
-/// store may grow. Only the StorageActor measures. Any thread can read the properties.
+/// Measures the free space on a node's disk, and derives the thresholds at which the node throttles, compacts or rejects writes, so that it
+/// can always free space again.
 /// </summary>
+/// <remarks>
+/// Freeing space itself needs space, so the free space is reduced by:
+/// <list type="bullet">
+/// <item>the reserve (<c>storage.reserve</c>), in which deletes and compactions are still logged;</item>
+/// <item>the working space for a snapshot, a merge (LSM compaction) and rewriting one value file (<see cref="KeptBytes"/>);</item>
+/// <item>the log's share (<see cref="LogBytes"/>).</item>
+/// </list>
+/// Measurements are cached, and are repeated sooner when much is written. Only the StorageActor measures, but any thread can read the
+/// properties. See docs/reference/capacity.md, "Disk space".
+/// </remarks>
 internal sealed class DiskGauge(IFileSystem files, string directory, long reserveBytes, TimeProvider time)
 {
-    /// <summary>A larger disk is no limit. The simulator's disks have this size unless a test sets one.</summary>
+    /// <summary>A disk of this size or more counts as unlimited. The simulator's disks have this size unless a test sets one.</summary>
     private const long UnlimitedBytes = 1L << 60;
 
-    /// <summary>The log and the room for reclaiming each get at most this part of a small disk.</summary>
+    /// <summary>The log and the working space for rewriting a value file each get at most the capacity divided by this.</summary>
     private const int ShareDivisor = 8;
 
     private const int TreeDivisor = 32;
 
-    /// <summary>With more spare room than this many reserves, deletes cannot fill the disk between two measurements.</summary>
+    /// <summary>With more spare space than this many times the reserve, deletes cannot fill the disk between two measurements.</summary>
     private const int PlentyFactor = 8;
 
     private const int BytesPerCheck = 64 << 10;
 
-    /// <summary>Files that are about to be renamed or deleted make the disk look smaller, so a lower capacity counts only later.</summary>
+    /// <summary>
+    /// The capacity is the maximum over one to two such periods, because files that are about to be renamed or deleted briefly make the
+    /// disk look smaller.
+    /// </summary>
     private static readonly TimeSpan s_capacityPeriod = TimeSpan.FromSeconds(30);
 
     private long? _measuredAt;
@@ -62,25 +75,28 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>The free space as last measured. Null if it was never measured.</summary>
     public long? FreeBytes => Volatile.Read(ref _freeBytes) is var bytes and >= 0 ? bytes : null;
 
-    /// <summary>The free space without what was taken since the measurement.</summary>
+    /// <summary>The measured free space minus an estimate of what has been written since.</summary>
     public long? UnspentBytes => FreeBytes - Volatile.Read(ref _spentBytes);
 
-    /// <summary>Whether less than twice the reserve was free at the last measurement.</summary>
+    /// <summary>Whether less than twice the reserve was free at the last measurement, not counting the working space.</summary>
     public bool IsNearReserve => FreeBytes - KeptBytes < 2 * reserveBytes;
 
-    /// <summary>Whether other files took more than half of the reserve at the last measurement.</summary>
+    /// <summary>Whether other applications' files used more than half the size of the reserve at the last measurement.</summary>
     public bool IsShared { get; private set; }
 
-    /// <summary>Whether garbage takes space that is meant for a copy of the log.</summary>
+    /// <summary>Whether less than twice the reserve would remain after the working space and a copy of the log.</summary>
     public bool IsCrowded => FreeBytes - KeptBytes - LogBytes < 2 * reserveBytes;
 
     /// <summary>Whether the store has reached the limit of the cluster.</summary>
     public bool IsAtLimit => _storeBytes >= ClusterLimitBytes;
 
-    /// <summary>Whether the disk is crowded, or the store has three quarters of the cluster's limit.</summary>
+    /// <summary>
+    /// Whether space should be freed early: <see cref="IsCrowded"/> is true, or the store has reached three quarters of the cluster's
+    /// limit.
+    /// </summary>
     public bool IsShort => IsCrowded || _storeBytes >= ClusterLimitBytes / 4 * 3;
 
-    /// <summary>The space for tombstones, apart from the room of a snapshot and a merge. Null if the disk has plenty.</summary>
+    /// <summary>The space available for tombstones, excluding that for a snapshot and a merge. Null if the disk has plenty.</summary>
     public long? DeleteRoomBytes
     {
         get
@@ -96,10 +112,10 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>The size of the newest snapshot, if no value file can be deleted before the next one has been written.</summary>
     public long SnapshotBytes { get; set; }
 
-    /// <summary>The space for the next steps of merging and for the recent changes, beyond what merges have taken.</summary>
+    /// <summary>The space needed for the next merge steps and for flushing the memtable, beyond what running merges already use.</summary>
     public long MergeBytes { get; set; }
 
-    /// <summary>The size of the snapshot that is arriving.</summary>
+    /// <summary>The size of the snapshot that is being received.</summary>
     public long TransferBytes { get; set; }
 
     /// <summary>The size that the log reaches between two snapshots, by the node's settings.</summary>
@@ -108,7 +124,10 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>The smallest <see cref="LimitBytes"/> of all members, as far as it is known.</summary>
     public long ClusterLimitBytes { get; set; } = long.MaxValue;
 
-    /// <summary>Free space that counts as used, because freeing space needs it: for a snapshot, a merge and one value file.</summary>
+    /// <summary>
+    /// The working space: free space that counts as used, because freeing space needs it for a snapshot, a merge and rewriting one value
+    /// file.
+    /// </summary>
     public long KeptBytes => SnapshotBytes + MergeBytes + Volatile.Read(ref _reclaimBytes);
 
     /// <summary>The space that is set aside for the log.</summary>
@@ -119,29 +138,29 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
         FreeBytes is { } free ? Math.Max(0, Math.Min(free - KeptBytes - (2 * reserveBytes), ClusterLimitBytes - _storeBytes)) : null;
 
     /// <summary>
-    /// The largest store with which this node can still catch up, reclaim space and start a new era, which copies the log. A sixteenth is
+    /// The largest store with which this node can still catch up, reclaim space and replace its state, which copies the log. A sixteenth is
     /// left for garbage. On a disk that is too small for its settings, the store gets a quarter.
     /// </summary>
     public long LimitBytes => GetLimit(CapacityBytes);
 
-    /// <summary>The <see cref="LimitBytes"/> that the disk would have without other files.</summary>
+    /// <summary>The <see cref="LimitBytes"/> that the disk would have without other applications' files.</summary>
     public long WholeLimitBytes => GetLimit(Math.Max(CapacityBytes, Volatile.Read(ref _sizeBytes)));
 
-    /// <summary>Whether entries of this size take half of the log's largest share, or much of the free space.</summary>
+    /// <summary>Whether log entries of this total size exceed half of the log's maximum share, or a large part of the free space.</summary>
     public bool IsLogTooLong(long sizeBytes) =>
         sizeBytes > Volatile.Read(ref _capacityBytes) / ShareDivisor / 2
         || sizeBytes > Math.Max(FreeBytes / 4 ?? long.MaxValue, reserveBytes);
 
-    /// <summary>Whether recent changes that take this much room in index files should be written now.</summary>
+    /// <summary>Whether a memtable whose SSTables would have this size should be flushed now.</summary>
     public bool IsTreeTooLarge(long writtenBytes) => writtenBytes > Volatile.Read(ref _capacityBytes) / TreeDivisor;
 
-    /// <summary>Whether a log of this size must give up the entries that it keeps for followers.</summary>
+    /// <summary>Whether a log of this size must discard the entries that it retains for lagging followers.</summary>
     public bool MustTrim(long logBytes) =>
         logBytes > Volatile.Read(ref _capacityBytes) / ShareDivisor * 2 || (IsCrowded && logBytes > LogBytes);
 
     /// <summary>
-    /// Takes space for entries that are about to be written, to the log and to a value file. The disk is measured again before they can use
-    /// up much of its room.
+    /// Accounts for entries that are about to be written, at twice their size because they go to the log and to a value file. The disk is
+    /// measured again before such writes can use much of its free space.
     /// </summary>
     public void Spend(long entryBytes)
     {
@@ -149,12 +168,12 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
         Volatile.Write(ref _spentBytes, _spentBytes + (2 * entryBytes));
     }
 
-    /// <summary>Called on the log's thread. From now on, a measurement includes these entries.</summary>
+    /// <summary>Called on the log's thread once entries are written, after which a measurement includes them.</summary>
     public void OnWritten(long entryBytes) => Interlocked.Add(ref _unwrittenBytes, -entryBytes);
 
     /// <summary>
-    /// Whether other files have taken part of the reserve since the measurement. Ask before entries are accepted, on any thread. It looks
-    /// at the disk only after <see cref="BytesPerCheck"/>, so that most small writes cost no system call.
+    /// Whether the measurement is stale because other applications' files have since used part of the reserve. Call it on any thread before
+    /// accepting entries. It queries the disk only once per <see cref="BytesPerCheck"/>, so that most small writes cost no system call.
     /// </summary>
     public bool IsOutdated(long entryBytes)
     {
@@ -191,7 +210,7 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
         return Math.Max(roomBytes / 16 * 15, Math.Max(0, capacityBytes - reserveBytes) / 4);
     }
 
-    /// <summary>A volume in a pool, as with ZFS, seems to shrink when other volumes grow. So its largest size counts.</summary>
+    /// <summary>Keeps the largest size seen, because a volume in a pool, as with ZFS, seems to shrink when other volumes grow.</summary>
     private void UpdateSize(long bytes) =>
         Volatile.Write(ref _sizeBytes, _sizeBytes < UnlimitedBytes ? Math.Max(_sizeBytes, bytes) : bytes);
 

@@ -1,8 +1,8 @@
 namespace ActorQuorum.Platform.Files;
 
 /// <summary>
-/// Notices when a file whose start never changes is deleted, truncated or replaced. It remembers a checksum of the first bytes, which
-/// works on every file system. This class is not thread-safe.
+/// Detects when a storage file is deleted, truncated or replaced underneath a running node. It remembers a checksum of each file's first
+/// bytes, which must never change, and therefore works on every file system. This class is not thread-safe.
 /// </summary>
 internal sealed class FileFingerprints(IFileSystem files)
 {

@@ -1,6 +1,9 @@
 namespace ActorQuorum.Platform.Files;
 
-/// <summary>A file in memory that forgets its beginning. It lets a reader pull bytes from code that writes a file.</summary>
+/// <summary>
+/// An in-memory <see cref="IFile"/> that retains only a sliding window of its most recent bytes. It lets a reader stream the output of code
+/// that writes to a file, without holding the whole file in memory.
+/// </summary>
 internal sealed class FileWindow : IFile
 {
     private byte[] _bytes = [];
@@ -8,7 +11,7 @@ internal sealed class FileWindow : IFile
     /// <summary>The first offset that can be read.</summary>
     public long Start { get; private set; }
 
-    /// <summary>An append can drop the bytes before this offset.</summary>
+    /// <summary>The first offset that the reader still needs. An append may discard the bytes before it.</summary>
     public long KeepFrom { get; set; }
 
     public long Length { get; private set; }

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace ActorQuorum.Platform.Files;
 
-/// <summary>Detects newer formats. Check the checksum first, so that damage is not mistaken for a newer format.</summary>
+/// <summary>
+/// Detects files that a newer release wrote in a format that this release cannot read. Callers must verify the checksum first, so that
+/// corruption is not mistaken for a newer format.
+/// </summary>
 internal static class FormatVersions
 {
     /// <summary>Returns the problem for a <see cref="NewerFormatException"/>, or null if this release reads the version.</summary>
@@ -20,7 +23,7 @@ internal static class FormatVersions
             : null;
     }
 
-    /// <summary>Like <see cref="ReadFromText(string, string)"/>, but refuses a version above <paramref name="newest"/>.</summary>
+    /// <summary>Like <see cref="ReadFromText(string, string)"/>, but rejects a version above <paramref name="newest"/>.</summary>
     /// <exception cref="NewerFormatException">A newer version wrote the file.</exception>
     public static int? ReadFromText(string text, string title, int newest, string subject, string path)
     {

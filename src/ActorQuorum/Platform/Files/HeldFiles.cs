@@ -1,22 +1,22 @@
 namespace ActorQuorum.Platform.Files;
 
 /// <summary>
-/// Waits for files that another program has open (docs/internals/storage.md, "Files that other programs hold"). Windows does not let
-/// anybody delete, rename or replace such a file.
+/// Retries a file operation with exponential backoff while another program, such as a virus scanner, has the file open. Windows does not
+/// allow such a file to be deleted, renamed or replaced. See docs/internals/storage.md, "Files locked by other processes".
 /// </summary>
 internal static class HeldFiles
 {
-    /// <summary>How long work waits that cannot go on without the file.</summary>
+    /// <summary>The timeout for work that cannot continue without the file.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(60);
 
-    /// <summary>Long enough for a virus scanner or an indexer to look at a new file.</summary>
+    /// <summary>Long enough for a virus scanner or an indexer to finish with a new file.</summary>
     public static readonly TimeSpan ShortWait = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(128);
 
-    /// <summary>Repeats an attempt until it returns true.</summary>
-    /// <exception cref="FileHeldException">The time has run out.</exception>
+    /// <summary>Retries <paramref name="attempt"/> until it returns true.</summary>
+    /// <exception cref="FileHeldException">The timeout has passed.</exception>
     public static void Wait(string path, Func<bool> attempt, Action<TimeSpan> pause, TimeSpan? limit = null)
     {
         var (waited, next) = (TimeSpan.Zero, s_firstPause);

@@ -2,7 +2,10 @@ using System.Text;
 
 namespace ActorQuorum.Platform.Files;
 
-/// <summary>A small file that a node can do without. A disk error therefore never stops the node.</summary>
+/// <summary>
+/// Reads and writes small hint files on a best-effort basis. A node works without them, so disk errors are returned as null or false and
+/// never stop the node.
+/// </summary>
 internal static class HintFile
 {
     private const int MaxBytes = 16 << 10;

@@ -1,10 +1,13 @@
 namespace ActorQuorum.Platform.Files;
 
-/// <summary>The file operations that the log and snapshots need. The simulator's implementation injects disk faults.</summary>
-/// <remarks>If another program holds a file, calls wait as <see cref="HeldFiles"/> says. Those that begin with "Try" never wait.</remarks>
+/// <summary>The file operations that the log and snapshots need, abstracted so that the simulator can inject disk faults.</summary>
+/// <remarks>
+/// If another program has a file open on Windows, calls wait and retry (see <see cref="HeldFiles"/>). Those that begin with "Try" never
+/// wait.
+/// </remarks>
 internal interface IFileSystem
 {
-    /// <summary>The account that open files count toward.</summary>
+    /// <summary>The file descriptor budget that open files count toward.</summary>
     DescriptorAccount Descriptors => DescriptorAccount.Unlimited;
 
     /// <summary>Durably creates <paramref name="directory"/> and its missing parents.</summary>
@@ -27,7 +30,7 @@ internal interface IFileSystem
     /// <exception cref="FileNotFoundException">The file is missing.</exception>
     IFile OpenRead(string path);
 
-    /// <summary>Like <see cref="OpenRead"/>, but fails instead of waiting if another program has the file to itself.</summary>
+    /// <summary>Like <see cref="OpenRead"/>, but fails instead of waiting if another program has the file open exclusively.</summary>
     IFile OpenReadAtOnce(string path) => OpenRead(path);
 
     /// <summary>
@@ -43,8 +46,8 @@ internal interface IFileSystem
     }
 
     /// <summary>
-    /// Gives a file a second name, which can be in another directory. Durable only after <see cref="FlushDirectory"/>. Returns false if the
-    /// file system has no hard links.
+    /// Creates a hard link, which can be in another directory. Durable only after <see cref="FlushDirectory"/>. Returns false if the file
+    /// system has no hard links.
     /// </summary>
     bool TryLink(string existing, string added) => false;
 
@@ -76,6 +79,7 @@ internal interface IFileSystem
     IDisposable? TryLock(string path);
 }
 
+/// <summary>An open append-only file with random-access reads, as returned by <see cref="IFileSystem"/>.</summary>
 internal interface IFile : INamedFile, IDisposable
 {
     /// <summary>The length of the file in bytes, excluding preallocated space.</summary>
@@ -99,10 +103,10 @@ internal interface IFile : INamedFile, IDisposable
     /// </summary>
     int Read(long offset, Span<byte> into);
 
-    /// <summary>Fills the buffer if that needs no wait for the disk. Returns false otherwise, and after any error.</summary>
+    /// <summary>Fills the buffer if the bytes are in the page cache. Returns false otherwise, and after any error.</summary>
     bool TryReadAtOnce(long offset, Span<byte> into) => false;
 
-    /// <summary>Lets the system reuse the memory in which it caches the flushed bytes before the last append.</summary>
+    /// <summary>Advises the operating system to drop the flushed bytes before the last append from its page cache.</summary>
     void Uncache()
     {
     }

@@ -1,13 +1,18 @@
 namespace ActorQuorum.Platform.Files;
 
-/// <summary>An open file. It stays usable when someone deletes it, but what is written to it is then lost.</summary>
+/// <summary>
+/// An open file that can check whether its path still refers to it. A file stays writable after it is deleted or replaced, but the writes
+/// are then lost, so a node must detect this.
+/// </summary>
 internal interface INamedFile
 {
-    /// <summary>Returns null if the path still leads to this file and its content. Otherwise returns a <see cref="FileChange"/>.</summary>
+    /// <summary>
+    /// Returns null if the path still refers to this file and its content. Otherwise returns a <see cref="FileChange"/> constant.
+    /// </summary>
     string? FindChange() => null;
 }
 
-/// <summary>What has happened to a file, as the end of a sentence about it.</summary>
+/// <summary>The ways in which a file can have changed, worded to follow its path in an error message.</summary>
 internal static class FileChange
 {
     public const string Missing = "is missing";
@@ -15,5 +20,5 @@ internal static class FileChange
     public const string Truncated = "was truncated";
 }
 
-/// <summary>Thrown when a running node finds that one of its files is gone.</summary>
+/// <summary>Thrown when a running node finds that one of its files was deleted, replaced or truncated.</summary>
 internal sealed class FileLostException(string path, string change) : IOException($"{path} {change}");

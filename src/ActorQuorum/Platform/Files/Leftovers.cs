@@ -1,11 +1,14 @@
 namespace ActorQuorum.Platform.Files;
 
-/// <summary>Deletes unneeded files without waiting, and remembers those that another program holds. Any thread can use it.</summary>
+/// <summary>
+/// Deletes obsolete files without blocking, and remembers for a later retry those that cannot be deleted because another program has them
+/// open (on Windows). Thread-safe.
+/// </summary>
 internal sealed class Leftovers(IFileSystem files)
 {
     private readonly SortedSet<string> _paths = new(StringComparer.Ordinal);
 
-    /// <summary>Returns false if the file stays for now. Its name must not be used again until a call returns true.</summary>
+    /// <summary>Returns false if the file could not be deleted yet. Its name must not be reused until a call returns true.</summary>
     public bool Delete(string path)
     {
         var isDeleted = files.TryDelete(path);
@@ -18,13 +21,13 @@ internal sealed class Leftovers(IFileSystem files)
         lock (_paths) return _paths.Contains(path);
     }
 
-    /// <summary>Keeps a file after all.</summary>
+    /// <summary>Cancels the pending deletion of a file.</summary>
     public void Forget(string path)
     {
         lock (_paths) _paths.Remove(path);
     }
 
-    /// <summary>Tries again, and returns the files that still stay.</summary>
+    /// <summary>Retries all pending deletions, and returns the files that still remain.</summary>
     public List<string> Retry()
     {
         List<string> paths;

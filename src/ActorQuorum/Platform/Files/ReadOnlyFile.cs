@@ -1,6 +1,9 @@
 namespace ActorQuorum.Platform.Files;
 
-/// <summary>A file whose content is computed.</summary>
+/// <summary>
+/// The base class for read-only <see cref="IFile"/> implementations, whose content is computed or comes from another file. All writes
+/// throw.
+/// </summary>
 internal abstract class ReadOnlyFile : IFile
 {
     public abstract long Length { get; }

@@ -2,7 +2,11 @@ namespace ActorQuorum.Platform.Files;
 
 #pragma warning disable AQ0100 // The base types are obsolete for programs, which can still catch them.
 
-/// <summary>Thrown when data that was already on disk is missing or damaged. The node does not start.</summary>
+/// <summary>Thrown when data that was already on disk is missing or corrupt. The node does not start.</summary>
+/// <remarks>
+/// Like most exceptions in this file, it derives from an obsolete public type of the same name, so that applications that catch that type
+/// keep working.
+/// </remarks>
 internal sealed class StorageDamagedException : Storage.StorageDamagedException
 {
     public StorageDamagedException(string file, long offset, string problem)
@@ -37,6 +41,7 @@ internal sealed class NewerFormatException : Storage.NewerFormatException
     }
 }
 
+/// <summary>Thrown when a write or a flush fails because the disk is full.</summary>
 internal sealed class DiskFullException : Storage.DiskFullException
 {
     public DiskFullException(string file, Exception? innerException = null)
@@ -45,7 +50,7 @@ internal sealed class DiskFullException : Storage.DiskFullException
     }
 }
 
-/// <summary>Thrown when a snapshot is incomplete or damaged, or is not a snapshot. Nothing was changed.</summary>
+/// <summary>Thrown when a snapshot is incomplete or corrupt, or is not a snapshot. Nothing was changed.</summary>
 internal sealed class SnapshotDamagedException : Storage.SnapshotDamagedException
 {
     public SnapshotDamagedException(string file, long offset, string problem)

@@ -5,15 +5,15 @@ using Microsoft.Win32.SafeHandles;
 namespace ActorQuorum.Platform.LocalFiles;
 
 /// <summary>
-/// Tells whether a path still leads to an open file. Linux compares the device and the inode, in one system call. Other systems compare
-/// the creation time. An error that does not prove a change is ignored.
+/// Detects whether a path still refers to an open file, so that a node notices when its files are deleted or replaced. On Linux it compares
+/// the device and the inode with one <c>statx</c> call, and elsewhere the creation time. An error that does not prove a change is ignored.
 /// </summary>
 internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
 {
     private const int CurrentDirectory = -100;
     private const int EmptyPath = 0x1000;
 
-    /// <summary>STATX_INO and STATX_SIZE. Asking for a time would make the kernel update it at the next write.</summary>
+    /// <summary>STATX_INO and STATX_SIZE. Requesting a timestamp would make the kernel update it at the next write.</summary>
     private const uint InodeAndSize = 0x300;
 
     private const uint BirthTime = 0x800;
@@ -27,7 +27,7 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
     {
         try
         {
-            // On Linux, .NET reports a time of change instead.
+            // On Linux, .NET would report a modification time instead.
             if (!OperatingSystem.IsLinux()) return File.GetCreationTimeUtc(path).Ticks;
             return GetStatus(CurrentDirectory, path, 0, BirthTime, out var status) == 0 && (status.Mask & BirthTime) != 0
                 ? unchecked(status.BirthSeconds * 1_000_000_000 + status.BirthNanoseconds)
@@ -57,7 +57,7 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
     {
         try
         {
-            // Unlike File.Exists, this call tells a missing file from a failure.
+            // Unlike File.Exists, this call distinguishes a missing file from a failure.
             _ = File.GetAttributes(path);
             return File.GetCreationTimeUtc(path) != File.GetCreationTimeUtc(handle) ? FileChange.Replaced
                 : RandomAccess.GetLength(handle) < minLength ? FileChange.Truncated

@@ -4,6 +4,10 @@ using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.Platform.LocalFiles;
 
+/// <summary>
+/// The <see cref="IFile"/> implementation for a real disk: unbuffered positional reads and appends, with a full disk reported as
+/// <see cref="DiskFullException"/>. Opened by <see cref="LocalFileSystem"/>.
+/// </summary>
 internal sealed class LocalFile : IFile
 {
     private static readonly int[] DiskFullCodes =
@@ -19,7 +23,9 @@ internal sealed class LocalFile : IFile
     private bool _isPreallocated;
     private FileIdentity? _identity;
 
-    /// <summary>The place and the first bytes of the last append. They show whether an older copy was written over this file.</summary>
+    /// <summary>
+    /// The offset and the first eight bytes of the last append. Reading them back shows whether an older copy has overwritten this file.
+    /// </summary>
     private (long Offset, long Bytes)? _lastAppend;
 
     public LocalFile(string path, bool create)

@@ -2,6 +2,10 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Platform.LocalFiles;
 
+/// <summary>
+/// The <see cref="IFileSystem"/> implementation for real disks, which nodes use in production. It creates files that only their owner can
+/// access, and on Windows retries operations on files that other programs have open.
+/// </summary>
 internal sealed class LocalFileSystem : IFileSystem
 {
     public DescriptorAccount Descriptors => DescriptorAccount.Process;
@@ -100,7 +104,7 @@ internal sealed class LocalFileSystem : IFileSystem
     {
         private readonly FileIdentity _identity = new(file.SafeFileHandle, path);
 
-        /// <summary>Windows lets nobody delete or rename a file that is open exclusively.</summary>
+        /// <summary>Windows does not allow a file that is open exclusively to be deleted or renamed, so it cannot change there.</summary>
         public string? FindChange() => OperatingSystem.IsWindows() ? null : _identity.FindChange(minLength: 0);
 
         public void Dispose() => file.Dispose();

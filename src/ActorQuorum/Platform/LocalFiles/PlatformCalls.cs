@@ -4,7 +4,8 @@ using Microsoft.Win32.SafeHandles;
 namespace ActorQuorum.Platform.LocalFiles;
 
 /// <summary>
-/// System calls that .NET does not offer. On Unix, this includes flushes, because <see cref="RandomAccess.FlushToDisk"/> ignores errors.
+/// File system calls that .NET does not offer: directory flushes, advisory locks, hard links and page cache control. On Unix, this includes
+/// file flushes, because <see cref="RandomAccess.FlushToDisk"/> ignores errors.
 /// </summary>
 internal static partial class PlatformCalls
 {

@@ -4,13 +4,14 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Platform.LocalFiles;
 
 /// <summary>
-/// Writes a file that survives a power cut either whole or not at all. The bytes go to a temporary file, which gets the real name in
-/// <see cref="Commit"/>. Disposing without a commit deletes it.
+/// Writes a file atomically and durably: the bytes go to a temporary file, which <see cref="Commit"/> flushes and renames, so that a power
+/// failure leaves either the complete file or none of it. Disposing without a commit deletes the temporary file.
 /// </summary>
 internal sealed class WholeFile : IDisposable
 {
     private readonly string _path;
 
+    /// <summary>Creates the temporary file.</summary>
     /// <param name="path">The final name.</param>
     /// <param name="partPath">The temporary name, on the same file system. A file that an earlier attempt left there is deleted.</param>
     /// <param name="isPrivate">Whether only the owner may access the file.</param>
@@ -18,7 +19,7 @@ internal sealed class WholeFile : IDisposable
     {
         (_path, PartPath) = (path, partPath ?? $"{path}.part");
 
-        // Overwriting it would keep its old permissions.
+        // Delete a leftover file, because overwriting it would keep its old permissions.
         File.Delete(PartPath);
         Stream = isPrivate
             ? PrivateFiles.Open(PartPath, FileMode.CreateNew, FileShare.Read)
@@ -52,7 +53,7 @@ internal sealed class WholeFile : IDisposable
         }
     }
 
-    /// <summary>Makes a file's name durable.</summary>
+    /// <summary>Flushes a file's parent directory, which makes its name durable.</summary>
     public static void FlushName(string path) => PlatformCalls.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
 
     /// <summary>Flushes and closes the temporary file, so that it can be verified.</summary>
@@ -63,6 +64,7 @@ internal sealed class WholeFile : IDisposable
         Stream.Dispose();
     }
 
+    /// <summary>Flushes the file and renames it to its final name.</summary>
     /// <exception cref="IOException">The file exists, and <paramref name="replaces"/> is false.</exception>
     public void Commit(bool replaces) => CommitAs(_path, replaces);
 

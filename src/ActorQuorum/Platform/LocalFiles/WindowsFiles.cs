@@ -3,7 +3,9 @@ using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.Platform.LocalFiles;
 
-/// <summary>The calls of Windows that .NET does not offer.</summary>
+/// <summary>
+/// Windows file system calls that .NET does not offer: durable renames, directory flushes, hard links, and free space for any path.
+/// </summary>
 internal static partial class WindowsFiles
 {
     private const int FileNotFound = 2;
@@ -37,8 +39,8 @@ internal static partial class WindowsFiles
     }
 
     /// <summary>
-    /// Renames a file, and returns only when that is on the disk. <see cref="File.Move(string, string)"/> returns earlier. Returns false if
-    /// one of the files is open elsewhere. For the target, Windows reports that as denied access.
+    /// Renames a file and, unlike <see cref="File.Move(string, string)"/>, returns only when the rename is on disk. Returns false if one of
+    /// the files is open elsewhere, which Windows reports as denied access for the target.
     /// </summary>
     public static bool TryMove(string from, string to, bool replaces)
     {
@@ -48,8 +50,8 @@ internal static partial class WindowsFiles
     }
 
     /// <summary>
-    /// Flushes a directory, if its file system can. Not all can, so a failure is ignored. A node then relies on NTFS, which stores the
-    /// changes of names in their order, at the latest with the next rename or the flush of a new file.
+    /// Flushes a directory, and ignores a failure because not all file systems support this. A node then relies on NTFS, which persists
+    /// name changes in order, at the latest with the next rename or the flush of a new file.
     /// </summary>
     public static void FlushDirectory(string directory)
     {

@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace ActorQuorum.Platform.LocalFiles;
 
-/// <summary>Finds paths that Windows refuses, or takes for something other than a file.</summary>
+/// <summary>
+/// Validates a user-supplied path for Windows, which rejects some characters and treats names such as CON and NUL as devices.
+/// </summary>
 internal static partial class WindowsNames
 {
     private const string Extended = @"\\?\";

@@ -3,7 +3,10 @@ using System.Diagnostics.Metrics;
 
 namespace ActorQuorum.Platform.Metrics;
 
-/// <summary>A duration histogram that records even when no metrics listener is attached. Supports one writer at a time.</summary>
+/// <summary>
+/// A duration histogram that records even when no metrics listener is attached, so that the node itself can report latency quantiles.
+/// Supports one writer at a time.
+/// </summary>
 internal sealed class DurationTally
 {
     private readonly long[] _counts = new long[DurationBuckets.Seconds.Length + 1];
@@ -52,7 +55,9 @@ internal static class DurationBuckets
     }
 }
 
-/// <summary>The part of a <see cref="DurationTally"/> from the last one to two periods. Any thread can read it.</summary>
+/// <summary>
+/// A sliding window over a <see cref="DurationTally"/>: the counts of the last five to ten minutes. Any thread can read it.
+/// </summary>
 internal sealed class RecentDurations
 {
     private static readonly TimeSpan s_period = TimeSpan.FromMinutes(5);
@@ -61,6 +66,7 @@ internal sealed class RecentDurations
     private IReadOnlyList<long> _newer = [];
     private TimeSpan _nextAt;
 
+    /// <summary>Advances the window if a period has passed. Call it regularly.</summary>
     public void Follow(DurationTally tally, TimeSpan now)
     {
         if (now < _nextAt) return;

@@ -9,7 +9,10 @@ internal enum MetricKind
     Histogram,
 }
 
-/// <summary>The values of an instrument, one for each set of tags. Recording allocates memory only for a new set of tags.</summary>
+/// <summary>
+/// Aggregates the measurements of one instrument for <see cref="MetricReader"/>, with one series for each set of tags, like a Prometheus
+/// metric family. Recording allocates memory only for a new set of tags.
+/// </summary>
 internal sealed class MetricFamily
 {
     // Bounds memory use if a bug produces unlimited tag values. Additional tag sets share one overflow series.

@@ -2,7 +2,10 @@ using System.Diagnostics.Metrics;
 
 namespace ActorQuorum.Platform.Metrics;
 
-/// <summary>Collects the instruments of one node. It ignores meters with another scope.</summary>
+/// <summary>
+/// Collects the current values of one node's System.Diagnostics.Metrics instruments, for example for the server's Prometheus endpoint. It
+/// ignores meters with another scope, which belong to other nodes.
+/// </summary>
 internal sealed class MetricReader : IDisposable
 {
     private readonly MeterListener _listener = new();

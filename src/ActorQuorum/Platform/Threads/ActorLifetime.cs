@@ -14,7 +14,7 @@ internal sealed class ActorLifetime
 
     public Exception? Failure { get; private set; }
 
-    /// <summary>Replaces the first failure with one that names its deeper cause, if there is one.</summary>
+    /// <summary>Optionally translates the first failure into an exception that names its root cause.</summary>
     public Func<Exception, Exception>? Explain { get; set; }
 
     /// <summary>Stops all actors because of a failure. Only the first failure is recorded.</summary>

@@ -1,18 +1,26 @@
 namespace ActorQuorum.Platform.Threads;
 
-/// <summary>Runs disk I/O outside the actors, one job at a time.</summary>
+/// <summary>
+/// Runs blocking disk I/O outside the actors, one job at a time. It is an interface so that the simulator can run jobs in virtual time.
+/// </summary>
 internal interface IDiskThread
 {
-    /// <summary>Runs the three actions in order. An exception stops the node.</summary>
+    /// <summary>
+    /// Starts a job that runs the three actions in order. Submit the next job only after <paramref name="done"/> has been called. An
+    /// exception stops the node.
+    /// </summary>
     void Run(Action write, Action flush, Action done);
 
-    /// <summary>Lets the thread end after its current job, and never waits for it.</summary>
+    /// <summary>Lets the thread exit after its current job, without waiting for it.</summary>
     void Abandon()
     {
     }
 }
 
-/// <summary>A thread that writes and flushes, so that no actor waits for the disk.</summary>
+/// <summary>
+/// A dedicated thread that writes and flushes, so that no actor waits for the disk. After a job, it lends itself to the
+/// <see cref="EventLoop"/>, so that the actor handles the completion without another thread switch.
+/// </summary>
 internal sealed class DiskThread : IDiskThread, IDisposable
 {
     private readonly ActorLifetime _lifetime;
@@ -38,7 +46,8 @@ internal sealed class DiskThread : IDiskThread, IDisposable
         if (_isDisposed) return;
         _job = (write, flush, done);
 
-        // Wake the thread last, because it can preempt this one. A leader's appends take longer than its own write, so they go first.
+        // Wake the thread after the actors' current work, because it can preempt this thread. A leader's AppendEntries messages take longer
+        // than its own write, so they go first.
         EventLoop.RunAfterWork(_wake);
     }
 

@@ -5,10 +5,19 @@ using Akka.Dispatch;
 namespace ActorQuorum.Platform.Threads;
 
 /// <summary>
-/// Runs actors one at a time, in the order in which they became ready. It borrows a thread from the pool while there is work. Waking
-/// that thread costs more than a short pass, so a thread that has nothing else to do can run the first pass itself (<see cref="Lend"/>).
-/// If the program blocks the pool, the loop moves to <see cref="UrgentThreads"/>, so that the node keeps its role and its leases.
+/// A single-threaded executor on which all actors of a node run, one at a time, in the order in which they became ready. This avoids a
+/// thread switch for each message between them.
 /// </summary>
+/// <remarks>
+/// The loop works in *passes*: it runs a limited number of ready actors, and then the deferred actions, such as sending messages to peers.
+/// It owns no thread, and runs on one of these:
+/// <list type="number">
+/// <item>Normally, a thread pool thread, for as long as there is work.</item>
+/// <item>A *lent* thread. Waking a pool thread costs more than a short pass, so a thread that sends a message and has nothing else to do
+/// brackets the send with <see cref="Lend"/> and <see cref="EndLending"/>, and runs the first pass itself.</item>
+/// <item><see cref="UrgentThreads"/>, while the application has blocked the pool, so that the node keeps its role and its leases.</item>
+/// </list>
+/// </remarks>
 internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : IThreadPoolWorkItem
 {
     // Messages to peers are sent after a pass. These two limits keep constant load and slow actors from delaying heartbeats.
@@ -18,7 +27,7 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     /// <summary>The pool counts as blocked if it has not started the loop within this time.</summary>
     private const int MaxPoolDelayMs = 50;
 
-    /// <summary>A blocked pool is tried again after this time.</summary>
+    /// <summary>How long the loop avoids a blocked pool before it tries the pool again.</summary>
     private const int PoolAvoidanceMs = 2000;
 
     [ThreadStatic]
@@ -31,7 +40,7 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     [ThreadStatic]
     private static EventLoop? s_woken;
 
-    /// <summary>The work that <see cref="RunAfterWork"/> has left for the end of the lending.</summary>
+    /// <summary>The actions that <see cref="RunAfterWork"/> has deferred until <see cref="EndLending"/>.</summary>
     [ThreadStatic]
     private static Queue<Action>? s_afterLending;
 
@@ -52,10 +61,10 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     /// <summary>The loop that this lent thread is about to run, if any.</summary>
     public static EventLoop? Woken => s_woken;
 
-    /// <summary>Offers this thread to the next idle loop that it wakes. Call <see cref="EndLending"/> before the thread waits.</summary>
+    /// <summary>Offers this thread to the next idle loop that it wakes. Call <see cref="EndLending"/> before the thread blocks.</summary>
     public static void Lend() => s_isLent = s_current is null;
 
-    /// <summary>Runs one pass of the loop that was woken, if any. The thread pool gets what is left.</summary>
+    /// <summary>Runs one pass of the loop that this thread has woken, if any, and leaves the remaining work to the thread pool.</summary>
     /// <param name="hasTime">Whether this thread is still free. If not, the thread pool gets all the work.</param>
     public static void EndLending(bool hasTime = true)
     {
@@ -65,7 +74,7 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
         while (s_afterLending?.TryDequeue(out var action) == true) action();
     }
 
-    /// <summary>Runs an action after the actors that this thread is running or is about to run. Without any, it runs at once.</summary>
+    /// <summary>Runs an action after the actors that this thread is running or is about to run, or at once if there are none.</summary>
     public static void RunAfterWork(Action action)
     {
         if (s_current is { } loop) loop.AfterPass(action);
@@ -84,7 +93,10 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     /// </summary>
     public void AfterPass(Action action) => _afterPass.Add(action);
 
-    /// <summary>The node's clock calls this with each tick. A message is not enough: Akka wakes no loop for an actor that waits.</summary>
+    /// <summary>
+    /// Moves the loop to an urgent thread if the pool has not started it in time. The node's timer calls this on each tick, because Akka
+    /// does not schedule an actor again that is already waiting to run, so a message would not trigger the check.
+    /// </summary>
     public void LeaveBlockedPool()
     {
         var queuedAtMs = Volatile.Read(ref _queuedAtMs);

@@ -1,14 +1,14 @@
 namespace ActorQuorum.Platform.Threads;
 
 /// <summary>
-/// A few threads that may wait for the disk. They start on demand and end when idle. On the thread pool, such waits would delay the event
-/// loop and the sockets. The limits on pending requests and on watch streams bound the queue.
+/// A task scheduler with a few dedicated threads for blocking disk reads, which on the thread pool would delay the actors' event loop and
+/// the sockets. Threads start on demand and exit when idle. The queue is bounded only by the limits on pending requests and watch streams.
 /// </summary>
 internal sealed class ReaderThreads(int maxThreads = 8) : TaskScheduler
 {
     private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(10);
 
-    /// <summary>The queue is also the monitor for the counts.</summary>
+    /// <summary>The queue is also the lock that guards the thread counts.</summary>
     private readonly Queue<Task> _tasks = new();
     private int _threads;
     private int _idle;

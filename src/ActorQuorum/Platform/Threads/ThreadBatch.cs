@@ -1,8 +1,9 @@
 namespace ActorQuorum.Platform.Threads;
 
 /// <summary>
-/// Marks a thread that is handling many requests or answers in a row. Their common next step, such as a message, waits for the last one.
-/// Another thread would begin with the first few, and split the batch. Dispose the mark without an await in between.
+/// A thread-local scope for a thread that handles many requests or responses in a row. It defers their common next step, such as waking an
+/// actor, until the scope is disposed. Otherwise another thread would start on the first few items and split the batch. Do not await inside
+/// the scope.
 /// </summary>
 internal readonly ref struct ThreadBatch(bool isOutermost)
 {

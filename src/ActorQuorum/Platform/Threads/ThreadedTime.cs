@@ -1,15 +1,18 @@
 namespace ActorQuorum.Platform.Threads;
 
-/// <summary>The state of a periodic timer can implement this, so that <see cref="ThreadedTime"/> leaves out needless ticks.</summary>
+/// <summary>
+/// The state object of a periodic timer can implement this, so that <see cref="ThreadedTime"/> skips ticks while there is nothing to do.
+/// </summary>
 internal interface ISkipsTicks
 {
-    /// <summary>Called after each tick. Returns how many of the following ticks to leave out.</summary>
+    /// <summary>Called after each tick. Returns how many of the following ticks to skip.</summary>
     int CountNeedlessTicks();
 }
 
 /// <summary>
-/// The system clock, with a dedicated thread for each periodic timer. The runtime's timers wake two threads several times per
-/// tick, which accounted for a fifth of an idle node's CPU time.
+/// A <see cref="TimeProvider"/> for the system clock that gives each periodic timer a dedicated thread. The runtime's timers wake two
+/// threads several times per tick, which would cost a fifth of an idle node's CPU time. A timer's thread also lends itself to the
+/// <see cref="EventLoop"/> that its callback wakes.
 /// </summary>
 internal sealed class ThreadedTime : TimeProvider
 {

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.Platform.Threads;
 
 /// <summary>
-/// Wakes one sleeping thread. On Linux, the runtime's events wake a thread while they hold a lock that it needs, which costs two more
-/// thread switches. A POSIX semaphore does not.
+/// A signal that wakes one sleeping thread, such as a <see cref="DiskThread"/>, with low latency. On Linux it is a POSIX semaphore, because
+/// the runtime's events wake a thread while holding a lock that it needs, which costs two more thread switches.
 /// </summary>
 #pragma warning disable CA1001 // A late Set must stay harmless, so the finalizer of the handle frees the event.
 internal sealed partial class WakeSignal
@@ -13,7 +13,7 @@ internal sealed partial class WakeSignal
     /// <summary>A <c>sem_t</c> has at most 32 bytes, in glibc and in musl. It needs no clean-up.</summary>
     private readonly long[] _semaphore = GC.AllocateArray<long>(8, pinned: true);
 
-    /// <summary>A SemaphoreSlim would spin before it blocks.</summary>
+    /// <summary>The fallback on other systems. It is not a SemaphoreSlim, which would spin before it blocks.</summary>
     private readonly AutoResetEvent? _event;
 
     public WakeSignal()

@@ -2,32 +2,40 @@ using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.Platform.Turns;
 
-/// <summary>How a read takes its turn.</summary>
-/// <param name="Requester">The client. Null for the node's own program.</param>
-/// <param name="CancellationToken">Ends the read, also while it runs.</param>
+/// <summary>How <see cref="ReadLanes"/> schedules one read.</summary>
+/// <param name="Requester">The client. Null for the application that embeds the node.</param>
+/// <param name="CancellationToken">Cancels the read, even while it runs.</param>
 internal readonly record struct ReadTurn(Requester? Requester, CancellationToken CancellationToken)
 {
-    /// <summary>The read is known to have this many steps, or belongs with those that have.</summary>
+    /// <summary>A lower bound on the read's cost in steps (see <see cref="ReadMeter"/>), which selects its first lane.</summary>
     public long Steps { get; init; }
 
-    /// <summary>The longest wait for a lane. Null for no limit.</summary>
+    /// <summary>The longest wait for a free slot in a lane. Null for no limit.</summary>
     public TimeSpan? MaxWait { get; init; }
 }
 
 /// <summary>
-/// Runs the reads that are too long for a shared thread, or need the disk (docs/internals/architecture.md, "Serving in turns").
+/// Schedules the reads that are too long for a shared thread or need the disk, as a multilevel feedback queue, so that large reads do not
+/// delay small ones.
 /// </summary>
 /// <remarks>
-/// Each lane has its own threads, and takes reads up to eight times as long as the lane before it. A read therefore waits only for reads
-/// of about its own size, and for one of each client. Nothing is estimated: the <see cref="ReadMeter"/> counts the work. A read that
-/// outgrows its lane moves up at once if the next has room. Otherwise it ends, and queues there for a new start.
+/// <list type="number">
+/// <item>There are four *lanes*, each with its own thread slots, for reads up to eight times as costly as those of the previous lane. The
+/// last lane has no limit.</item>
+/// <item>Within a lane, clients are served round-robin, so a read waits only for reads of about its own size, and for at most one of each
+/// client.</item>
+/// <item>Cost is measured, not estimated: the <see cref="ReadMeter"/> counts the work as the read runs.</item>
+/// <item>A read that outgrows its lane continues in a larger one if that has a free slot. Otherwise it is aborted, and queued there to
+/// restart.</item>
+/// </list>
+/// See docs/internals/architecture.md, "Read scheduling".
 /// </remarks>
 internal sealed class ReadLanes
 {
-    /// <summary>The most steps in the first lane. They take a few milliseconds.</summary>
+    /// <summary>The maximum cost of a read in the first lane, which is a few milliseconds of work.</summary>
     public const long ShortSteps = 8 * ReadMeter.SharedSteps;
 
-    /// <summary>Short reads mostly wait for the disk, so more of them run than there are processors.</summary>
+    /// <summary>The slots of the first lane. Short reads mostly wait for the disk, so more of them may run than there are CPUs.</summary>
     public const int ShortSlots = 8;
 
     private static readonly long[] s_limits = [ShortSteps, 8 * ShortSteps, 64 * ShortSteps, long.MaxValue];
@@ -38,6 +46,7 @@ internal sealed class ReadLanes
     private readonly object _wayGate = new();
     private volatile int _pauseMilliseconds;
 
+    /// <summary>Creates the lanes.</summary>
     /// <param name="time">The node's clock.</param>
     /// <param name="longSlots">The number of threads in each lane but the first.</param>
     public ReadLanes(TimeProvider time, int longSlots)
@@ -47,12 +56,12 @@ internal sealed class ReadLanes
         _threads = new(ShortSlots + (longSlots * (s_limits.Length - 1)));
     }
 
-    /// <summary>One processor is left for other work. There are at least two threads, so that one very long read blocks no lane.</summary>
+    /// <summary>Leaves one CPU for other work, but is at least two, so that one very long read does not block its lane.</summary>
     public static int DefaultLongSlots => Math.Max(2, Environment.ProcessorCount - 1);
 
     /// <summary>
-    /// The pause of long reads after each <see cref="ShortSteps"/>. Their threads outnumber the one that applies entries, and each
-    /// linearizable read waits for that one. Zero also ends the current pauses.
+    /// How long large reads pause after each <see cref="ShortSteps"/> of work. Their threads could otherwise starve the thread that applies
+    /// log entries, for which every linearizable read waits. Setting it to zero also ends the current pauses.
     /// </summary>
     public int PauseMilliseconds
     {
@@ -68,8 +77,8 @@ internal sealed class ReadLanes
         }
     }
 
-    /// <summary>Runs a read, which must tolerate a new start.</summary>
-    /// <exception cref="TimeoutException">A lane had no room within <see cref="ReadTurn.MaxWait"/>.</exception>
+    /// <summary>Runs a read, which must be safe to abort and restart.</summary>
+    /// <exception cref="TimeoutException">A lane had no free slot within <see cref="ReadTurn.MaxWait"/>.</exception>
     public async Task<T> RunAsync<T>(Func<T> read, ReadTurn turn)
     {
         var requester = turn.Requester;
@@ -113,7 +122,7 @@ internal sealed class ReadLanes
                 Monitor.Wait(_wayGate, _pauseMilliseconds);
     }
 
-    /// <summary>One attempt at a read. It holds a slot of its lane, and returns it when it ends.</summary>
+    /// <summary>One attempt at a read. It holds a slot of its lane until it completes.</summary>
     private sealed class Run(ReadLanes owner, int firstLane, CancellationToken cancellationToken)
     {
         public int Lane { get; private set; } = firstLane;
@@ -131,7 +140,10 @@ internal sealed class ReadLanes
             }
         }
 
-        /// <summary>Grants the steps in pieces, so that a read whose client has gone ends soon.</summary>
+        /// <summary>
+        /// Raises the read's step limit, and changes its lane if necessary. The limit rises in small increments, so that a read whose
+        /// client has disconnected is cancelled soon.
+        /// </summary>
         private long Extend(long steps)
         {
             cancellationToken.ThrowIfCancellationRequested();

@@ -1,17 +1,19 @@
 namespace ActorQuorum.Platform.Turns;
 
-/// <summary>Ends a read that has outgrown its lane. <see cref="ReadLanes"/> repeats it in a larger one.</summary>
+/// <summary>Aborts a read that has exceeded its cost limit. <see cref="ReadLanes"/> restarts it with a higher limit.</summary>
 #pragma warning disable CA1032, CA1064 // It never leaves the node.
 internal sealed class LongReadException(long steps) : Exception("The read needs a larger lane.")
 #pragma warning restore CA1032, CA1064
 {
-    /// <summary>The read has at least this many steps.</summary>
+    /// <summary>A lower bound on the read's cost, in steps.</summary>
     public long Steps => steps;
 }
 
 /// <summary>
-/// Counts the work of the read on this thread, in steps of about a key, a block or 256 bytes. Outside a scope, counting has no effect, so
-/// commands and upkeep can use the same code as reads.
+/// A thread-local scope that measures the cost of the current read, so that an expensive read can be moved off a shared thread to
+/// <see cref="ReadLanes"/>. Storage code reports its work in *steps*, each about one key, one block or 256 bytes. At the limit, a callback
+/// either raises the limit or aborts the read. Outside a scope, reporting has no effect, so writes and background maintenance can share
+/// code with reads.
 /// </summary>
 internal readonly ref struct ReadMeter
 {
@@ -26,7 +28,9 @@ internal readonly ref struct ReadMeter
     [ThreadStatic]
     private static long t_limit;
 
-    /// <summary>Gets the steps that the read needs, and returns its new limit or throws. Null outside a scope.</summary>
+    /// <summary>
+    /// The callback that receives the steps that the read needs, and returns its new limit or throws. Null outside a scope.
+    /// </summary>
     [ThreadStatic]
     private static Func<long, long>? t_extend;
 
@@ -43,7 +47,9 @@ internal readonly ref struct ReadMeter
 
     public static ReadMeter Begin(long limit, Func<long, long> extend) => new(limit, extend);
 
-    /// <summary>Begins a read that ends with a <see cref="LongReadException"/> after <see cref="SharedSteps"/>.</summary>
+    /// <summary>
+    /// Begins a read on a shared thread, which is aborted with a <see cref="LongReadException"/> after <see cref="SharedSteps"/>.
+    /// </summary>
     public static ReadMeter BeginShared() => new(SharedSteps, static steps => throw new LongReadException(steps));
 
     public static void Spend(long steps = 1)
@@ -54,20 +60,22 @@ internal readonly ref struct ReadMeter
 
     public static void SpendBytes(long sizeBytes) => Spend(sizeBytes / BytesPerStep);
 
-    /// <summary>Announces steps that are certain, so that the read changes its lane before it has wasted any work.</summary>
+    /// <summary>
+    /// Announces steps that are certain to follow, so that an expensive read is rescheduled before it has wasted any work.
+    /// </summary>
     public static void Expect(long steps)
     {
         if (t_spent + steps <= t_limit) return;
         Extend(t_spent + steps);
 
-        // The steps are still granted in pieces, between which the read can pause or end.
+        // Still raise the limit in increments, between which the read can be paused or cancelled.
         t_limit = Math.Min(t_limit, t_spent + ReadLanes.ShortSteps);
     }
 
-    /// <summary>Announces likely bytes. A wrong guess can only take the read off a shared thread.</summary>
+    /// <summary>Announces bytes that the read will probably process. A wrong guess can at most move the read off a shared thread.</summary>
     public static void GuessBytes(long sizeBytes) => Expect(Math.Min(sizeBytes / BytesPerStep, SharedSteps));
 
-    /// <summary>Lets the rest of the read run where it is. Use it for work that has a small limit of its own.</summary>
+    /// <summary>Removes the limit for the rest of the read. Use it for work that has a small bound of its own.</summary>
     public static void Excuse() => t_limit = long.MaxValue;
 
     public void Dispose()

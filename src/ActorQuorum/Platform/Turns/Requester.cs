@@ -1,14 +1,20 @@
 namespace ActorQuorum.Platform.Turns;
 
-/// <summary>The client on whose behalf a read runs. A read that needs a thread reports here where its time went.</summary>
+/// <summary>
+/// The client on whose behalf a read runs. <see cref="ReadLanes"/> uses it to share the reader threads fairly among connections, and
+/// records here how long the client's reads waited and ran.
+/// </summary>
 internal abstract class Requester
 {
-    /// <summary>Requesters with equal connections share their turns. Null stands for the node's own program.</summary>
+    /// <summary>
+    /// The key for fair scheduling: requesters with equal connections share one queue. Null stands for the application that embeds the
+    /// node.
+    /// </summary>
     public abstract object? Connection { get; }
 
-    /// <summary>The time that reads have waited for their turn.</summary>
+    /// <summary>The total time that the reads have waited for a thread.</summary>
     public TimeSpan Queued { get; set; }
 
-    /// <summary>The time that reads have run on their threads.</summary>
+    /// <summary>The total time that the reads have run on their threads.</summary>
     public TimeSpan Worked { get; set; }
 }

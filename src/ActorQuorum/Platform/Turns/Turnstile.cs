@@ -1,7 +1,10 @@
 namespace ActorQuorum.Platform.Turns;
 
-/// <summary>A semaphore at which clients take turns. However many requests one client has queued, another waits for only one.</summary>
-/// <remarks>The limits on pending requests and on watch streams bound the queue.</remarks>
+/// <summary>
+/// An asynchronous semaphore that serves its clients round-robin (fair queuing), so that however many requests one client has queued,
+/// another client waits for only one of them. Used by <see cref="ReadLanes"/>.
+/// </summary>
+/// <remarks>The queue is bounded only by the limits on pending requests and watch streams.</remarks>
 internal sealed class Turnstile(int slots)
 {
     private static readonly object s_ownProgram = new();
@@ -9,12 +12,12 @@ internal sealed class Turnstile(int slots)
     private readonly Lock _gate = new();
     private readonly Dictionary<object, Queue<TaskCompletionSource>> _waiting = [];
 
-    /// <summary>The keys of <see cref="_waiting"/>, in the order of their turns.</summary>
+    /// <summary>The keys of <see cref="_waiting"/>, in round-robin order.</summary>
     private readonly Queue<object> _clients = [];
 
     private int _free = slots;
 
-    /// <summary>Takes a slot if one is free. Nobody is waiting then.</summary>
+    /// <summary>Acquires a slot if one is free, which implies that no client is waiting.</summary>
     public bool TryEnter()
     {
         lock (_gate)
@@ -25,7 +28,8 @@ internal sealed class Turnstile(int slots)
         }
     }
 
-    /// <exception cref="TimeoutException">The turn has not come within <paramref name="maxWait"/>.</exception>
+    /// <summary>Waits for a slot.</summary>
+    /// <exception cref="TimeoutException">No slot was granted within <paramref name="maxWait"/>.</exception>
     public async Task EnterAsync(object? client, TimeSpan maxWait, TimeProvider time, CancellationToken cancellationToken)
     {
         if (Join(client ?? s_ownProgram) is not { } turn) return;
@@ -35,7 +39,7 @@ internal sealed class Turnstile(int slots)
         }
         catch
         {
-            // The slot may have been handed over just now.
+            // The slot may have been granted just now, in which case it must be released.
             if (!turn.TrySetCanceled(CancellationToken.None)) Leave();
             throw;
         }
@@ -59,7 +63,7 @@ internal sealed class Turnstile(int slots)
         }
     }
 
-    /// <summary>Returns null if a slot was free.</summary>
+    /// <summary>Queues a waiter for a client, or returns null if a slot was free and has been acquired.</summary>
     private TaskCompletionSource? Join(object client)
     {
         lock (_gate)

@@ -10,8 +10,9 @@ using static ActorQuorum.Remoting.Encodings.MessageEncoding;
 namespace ActorQuorum.Remoting.Encodings;
 
 /// <summary>
-/// Encodes the two messages of peer.proto that every write passes through: AppendEntries and Forward. The bytes are the same as with the
-/// generated classes, which would allocate several objects for each write and member.
+/// Hand-written protobuf encoders and decoders for the two peer.proto messages that every write passes through: AppendEntries and Forward.
+/// They produce the same bytes as the generated classes, which would allocate several objects for each write and member. The numeric
+/// literals are the field numbers in peer.proto, and a tag is <c>field &lt;&lt; 3 | wire type</c>.
 /// </summary>
 internal static class BatchEncoding
 {
@@ -64,7 +65,10 @@ internal static class BatchEncoding
         writer.Number(7, forward.Incarnation);
     }
 
-    /// <summary>The entries' payloads are slices of <paramref name="body"/>, which stays in memory as long as any of them.</summary>
+    /// <summary>
+    /// Decodes an AppendEntries message. The entries' payloads are slices of <paramref name="body"/>, which stays in memory as long as any
+    /// of them.
+    /// </summary>
     public static AppendEntries ReadAppend(in MessageHeader header, ReadOnlyMemory<byte> body)
     {
         var (group, term, previousIndex, previousTerm, commitIndex, session, founding, count) = (0, 0L, 0L, 0L, 0L, 0L, 0UL, 0);
@@ -93,7 +97,10 @@ internal static class BatchEncoding
         };
     }
 
-    /// <summary>Like <see cref="ReadAppend"/>, for a body that may change. A large value can keep the array of its entry.</summary>
+    /// <summary>
+    /// Like <see cref="ReadAppend"/>, but copies the data out of a buffer that will be reused. In a large message each entry gets its own
+    /// array, so that the store can retain one value without the rest.
+    /// </summary>
     public static AppendEntries CopyAppend(in MessageHeader header, ReadOnlyMemory<byte> body)
     {
         if (body.Length <= MaxSharedBytes) return ReadAppend(header, body.ToArray());

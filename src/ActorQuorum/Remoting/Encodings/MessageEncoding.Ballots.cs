@@ -6,7 +6,8 @@ using Google.Protobuf.Collections;
 
 namespace ActorQuorum.Remoting.Encodings;
 
-/// <content>Messages of the constant election. Sender and receiver are in the header.</content>
+// Converts the messages of the broadcast election (<c>aq vote</c>, which elects a master without a log) to and from their protobuf form,
+// and validates them. Sender and receiver are in the header.
 internal static partial class MessageEncoding
 {
     private static Wire.Ballot ToWire(VotingMessage message) => message switch

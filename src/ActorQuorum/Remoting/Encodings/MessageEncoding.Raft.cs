@@ -7,7 +7,9 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Encodings;
 
-/// <content>Raft messages. Sender, receiver and incarnation are in the header.</content>
+// Converts the less frequent Raft messages to and from their protobuf form: heartbeat replies, votes, TimeoutNow for leadership transfer,
+// and the Introduction with which members bootstrap a cluster. Sender, receiver and incarnation (the ID of the sender's data directory)
+// are in the header.
 internal static partial class MessageEncoding
 {
     private static IMessage ToWire(RaftMessage message)
@@ -69,7 +71,7 @@ internal static partial class MessageEncoding
     /// <summary>Accepts a priority above this release's range, because a later release may allow it.</summary>
     public static int ToPriority(uint number) => (int)Math.Min(number, int.MaxValue);
 
-    /// <summary>Ignores a kind of trouble that only a later release knows.</summary>
+    /// <summary>Ignores a kind of health issue that only a later release knows.</summary>
     private static MemberTrouble ToTrouble(uint number) => number <= (uint)MemberTrouble.Superseded ? (MemberTrouble)number : default;
 
     private static RequestVote FromWire(Wire.RequestVote m, in MessageHeader header) => new(

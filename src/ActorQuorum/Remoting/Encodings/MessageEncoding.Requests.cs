@@ -6,7 +6,8 @@ using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.Remoting.Encodings;
 
-/// <content>Forwarded requests, their answers, and the names of processors.</content>
+// Converts the leader's responses to forwarded client requests, batches of forwarded requests, and a member's list of processors (user-
+// defined command handlers) to and from their protobuf form.
 internal static partial class MessageEncoding
 {
     private static Wire.ForwardReply ToWire(ForwardReply reply)

@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Encodings;
 
-/// <content>Messages about snapshots.</content>
+// Converts the messages of a snapshot transfer from the leader to a follower (offer, chunk and progress) to and from their protobuf form.
 internal static partial class MessageEncoding
 {
     private const int DetailLimitCharacters = 1000;

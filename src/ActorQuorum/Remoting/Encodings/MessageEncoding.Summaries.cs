@@ -5,7 +5,8 @@ using Google.Protobuf.Collections;
 
 namespace ActorQuorum.Remoting.Encodings;
 
-/// <content>The status summaries that members report to each other.</content>
+// Converts the status summary that members report to each other (PeerSummary) to and from its protobuf form. A field named <c>…AndOne</c>
+// holds its value plus one, so that zero means unknown.
 internal static partial class MessageEncoding
 {
     /// <summary>Longer durations are clamped to this value when they are sent.</summary>

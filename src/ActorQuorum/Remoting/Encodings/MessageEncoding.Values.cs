@@ -4,7 +4,9 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Encodings;
 
-/// <content>Messages about damaged values and the key index.</content>
+// Converts the messages with which a member repairs corrupt values and index ranges from its peers, negotiates an incremental snapshot,
+// and reports its write rate limits, to and from their protobuf form. A field named <c>…AndOne</c> holds its value plus one, because the
+// value can be -1.
 internal static partial class MessageEncoding
 {
     private static IMessage ToWire(ValueMessage message) => message switch
@@ -68,7 +70,7 @@ internal static partial class MessageEncoding
 
     private static long Saturate(ulong number) => long.CreateSaturating(number);
 
-    /// <summary>The other two fields count too.</summary>
+    /// <summary>Limits the number of versions before parsing. The message has two other fields, which count too.</summary>
     private static ReadOnlySpan<byte> CheckVersionCount(ReadOnlySpan<byte> message) =>
         WireReader.ExceedsFieldCount(message, IndexRangeReply.MaxVersions + 2)
             ? throw new MalformedMessageException($"it has more than {IndexRangeReply.MaxVersions} versions")

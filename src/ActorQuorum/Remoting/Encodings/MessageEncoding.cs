@@ -10,12 +10,19 @@ using Google.Protobuf;
 namespace ActorQuorum.Remoting.Encodings;
 
 /// <summary>
-/// Encodes and decodes the peer messages defined in peer.proto. Decoding validates every number and size, so a message returned
-/// by <see cref="Decode"/> is safe to use.
+/// Encodes and decodes the peer messages defined in peer.proto. Decoding validates every number and size, so a message returned by
+/// <see cref="Decode"/> is safe to use.
 /// </summary>
+/// <remarks>
+/// On the wire, a message is a length-delimited <see cref="MessageHeader"/> followed by the body, and its kind is Akka's manifest, a
+/// two-letter code. The most frequent messages are encoded by hand (<see cref="BatchEncoding"/>, <see cref="ProgressEncoding"/>), and the
+/// others through the generated classes.
+/// </remarks>
 internal static partial class MessageEncoding
 {
-    /// <summary>The upper bound for indexes, terms and rounds. It ensures that incrementing a received number cannot overflow.</summary>
+    /// <summary>
+    /// The upper bound for indexes, terms and other counters. It ensures that incrementing a received number cannot overflow.
+    /// </summary>
     public const ulong NumberLimit = PeerProtocol.NumberLimit;
 
     public const int MemberLimit = 1024;
@@ -69,7 +76,7 @@ internal static partial class MessageEncoding
         _ => throw Unsendable(message),
     };
 
-    /// <summary>Returns the manifest as text. The kinds of message that every request needs are not allocated.</summary>
+    /// <summary>Returns the manifest as a string, without allocating for the most frequent kinds of message.</summary>
     public static string ReadManifest(ReadOnlySpan<byte> manifest)
     {
         foreach (var kind in s_frequentKinds)
@@ -78,7 +85,7 @@ internal static partial class MessageEncoding
         return manifest.Length == 2 ? Encoding.ASCII.GetString(manifest) : "";
     }
 
-    /// <summary>Like <see cref="Decode"/>, but the message does not refer to the body.</summary>
+    /// <summary>Like <see cref="Decode"/>, but the result does not refer to <paramref name="body"/>, so its buffer can be reused.</summary>
     public static PeerMessage DecodeCopy(string kind, in MessageHeader header, ReadOnlyMemory<byte> body) =>
         kind == "AE" ? new Consensus(BatchEncoding.CopyAppend(header, body)) : Decode(kind, header, body);
 
@@ -120,6 +127,7 @@ internal static partial class MessageEncoding
     public static bool Fits(PeerMessage message, int limitBytes) =>
         EstimateSize(message) <= limitBytes || GetDirectSize(message) + (ToWire(message)?.CalculateSize() ?? 0) <= limitBytes;
 
+    /// <summary>Decodes the header, and returns the remaining bytes in <paramref name="body"/>.</summary>
     /// <exception cref="MalformedMessageException">There is no valid header.</exception>
     public static MessageHeader DecodeHeader(ReadOnlyMemory<byte> message, out ReadOnlyMemory<byte> body)
     {
@@ -205,7 +213,7 @@ internal static partial class MessageEncoding
         _ => 0,
     };
 
-    /// <summary>Returns the other fields, if there are any.</summary>
+    /// <summary>Converts the fields that are not written by hand to a generated protobuf message. Returns null if there are none.</summary>
     private static IMessage? ToWire(PeerMessage message) => message switch
     {
         Consensus(AppendEntries or AppendEntriesReply or Heartbeat) or Forward or RequestBatch { Replies.IsEmpty: true } => null,

@@ -7,8 +7,9 @@ using static ActorQuorum.Remoting.Encodings.MessageEncoding;
 namespace ActorQuorum.Remoting.Encodings;
 
 /// <summary>
-/// Encodes the two messages of peer.proto that end every round: AppendEntriesReply and Heartbeat. The bytes are the same as with the
-/// generated classes, which would double the garbage of each message.
+/// Hand-written protobuf encoders and decoders for the two peer.proto messages that complete every group commit: AppendEntriesReply and
+/// Heartbeat. They produce the same bytes as the generated classes, which would double the allocations for each message. The numeric
+/// literals are the field numbers in peer.proto, and a tag is <c>field &lt;&lt; 3 | wire type</c>.
 /// </summary>
 internal static class ProgressEncoding
 {

@@ -5,10 +5,13 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Encodings;
 
-/// <summary>A message whose encoded size is known, so that it can be written straight into its frame.</summary>
+/// <summary>
+/// A peer message whose encoded size has been computed by <see cref="MessageEncoding.Measure"/>, so that it can be written straight into
+/// the transport's buffer without an intermediate array.
+/// </summary>
 /// <param name="Header">The encoded header.</param>
 /// <param name="Message">The message.</param>
-/// <param name="Generated">The fields that a generated class writes, or null.</param>
+/// <param name="Generated">The generated protobuf message with the fields that are not encoded by hand, or null.</param>
 /// <param name="SizeBytes">The size with the header.</param>
 internal readonly record struct SizedMessage(ReadOnlyMemory<byte> Header, PeerMessage Message, IMessage? Generated, int SizeBytes)
 {

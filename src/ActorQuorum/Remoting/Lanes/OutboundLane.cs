@@ -4,7 +4,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Remoting.Lanes;
 
-/// <summary>A connection that takes the frames of a lane. Any thread can write.</summary>
+/// <summary>A connection to which an <see cref="OutboundLane"/> can write frames directly. Any thread can write.</summary>
 internal interface ILaneConnection
 {
     Address RemoteAddress { get; }
@@ -13,7 +13,7 @@ internal interface ILaneConnection
     bool TryWrite(in RemoteFrame frame);
 }
 
-/// <summary>An actor of another member.</summary>
+/// <summary>An actor of another member, with its path pre-encoded for a <see cref="RemoteFrame"/>.</summary>
 internal sealed class RemoteReceiver(IActorRef actor)
 {
     public IActorRef Actor { get; } = actor;
@@ -22,12 +22,24 @@ internal sealed class RemoteReceiver(IActorRef actor)
 }
 
 /// <summary>
-/// Sends the messages for one member, in order. They go through Akka.Remote's endpoints until these have written the newest one. The
-/// lane then writes to the same connection itself, until that connection closes.
+/// The sending side of the fast path (see <see cref="PeerLanes"/>) to one member. It switches between Akka.Remote and direct writes without
+/// reordering messages.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>At first, messages are numbered and sent through Akka.Remote's endpoint actors, which open the connection.</item>
+/// <item>When the transport reports that the newest of them has been written, none is left in a mailbox, so the lane opens on that
+/// connection.</item>
+/// <item>Later messages are written to the connection directly, on the sender's thread.</item>
+/// <item>When the connection closes, the lane falls back to the first step.</item>
+/// </list>
+/// </remarks>
 internal sealed class OutboundLane(Address peer, PeerTraffic traffic)
 {
-    /// <summary>An endpoint serializes a message and writes its frame in one call. This is the message in between.</summary>
+    /// <summary>
+    /// The message that this thread has just serialized. An endpoint actor serializes a message and writes its frame in one call, so
+    /// <see cref="OnWritten"/> finds it here.
+    /// </summary>
     [ThreadStatic]
     private static PeerEnvelope? s_serialized;
 
@@ -37,18 +49,20 @@ internal sealed class OutboundLane(Address peer, PeerTraffic traffic)
 
     public bool IsOpen => _connection is not null;
 
-    /// <summary>Encodes a message for an endpoint.</summary>
+    /// <summary>Encodes a message that goes through Akka.Remote's endpoint actors.</summary>
     public static byte[] Serialize(PeerEnvelope envelope)
     {
         var message = MessageEncoding.Measure(envelope.Header, envelope.Message);
         envelope.Lane?.Count(message, isOnLane: false);
 
-        // Without the message, so that a thread does not keep it in memory.
+        // Store the envelope without its message, so that the thread does not keep the message in memory.
         s_serialized = envelope with { Message = Greeting.Instance };
         return message.ToArray();
     }
 
-    /// <summary>A transport calls this when it has accepted a frame from Akka.Remote.</summary>
+    /// <summary>
+    /// Called by a transport when it has accepted a frame from Akka.Remote. Opens the lane if the frame was its newest message.
+    /// </summary>
     public static void OnWritten(ILaneConnection connection, ReadOnlyMemory<byte> frame)
     {
         var envelope = s_serialized;

@@ -2,11 +2,14 @@ using ActorQuorum.Remoting.Lanes;
 
 namespace ActorQuorum.Remoting.Messages;
 
-/// <summary>A message with its encoded header, on its way through Akka.Remote's endpoints.</summary>
+/// <summary>
+/// A peer message with its encoded header, as sent through Akka.Remote's endpoint actors while the direct path (<see cref="OutboundLane"/>)
+/// is not open. <see cref="PeerSerializer"/> serializes it.
+/// </summary>
 internal sealed record PeerEnvelope(ReadOnlyMemory<byte> Header, PeerMessage Message)
 {
     public OutboundLane? Lane { get; init; }
 
-    /// <summary>Counts the messages that the lane has given to the endpoints.</summary>
+    /// <summary>The message's sequence number in its lane, which opens once its newest message has been written.</summary>
     public long Number { get; init; }
 }

@@ -8,9 +8,14 @@ namespace ActorQuorum.Remoting.Lanes;
 internal sealed class NoLanesSetup : Setup;
 
 /// <summary>
-/// Lets peer messages skip the five actors of Akka.Remote that only pass them on. Akka.Remote still opens, watches and closes each
-/// association, and the frames are the ones that it would write. So a node with lanes works with a node without them.
+/// The Akka extension for *lanes*: a fast path on which peer messages bypass the five Akka.Remote actors that would only pass them on.
+/// <see cref="OutboundLane"/> writes frames directly to an open connection, and the transport delivers received frames directly to their
+/// actor through this class.
 /// </summary>
+/// <remarks>
+/// Akka.Remote still opens, monitors and closes each association, and the frames are identical to its own, so a node with lanes
+/// interoperates with a node without them.
+/// </remarks>
 internal sealed class PeerLanes : IExtension
 {
     private static readonly string[] s_logSettings = ["log-sent-messages", "log-received-messages", "log-frame-size-exceeding"];
@@ -19,11 +24,12 @@ internal sealed class PeerLanes : IExtension
 
     public bool AreEnabled { get; set; }
 
-    /// <summary>Takes a received frame, or returns false to leave it to Akka.Remote.</summary>
+    /// <summary>Delivers a received frame, or returns false to leave it to Akka.Remote.</summary>
     public Func<ReceivedFrame, bool>? Receiver { get => _receiver; set => _receiver = value; }
 
     /// <summary>
-    /// Returns the lanes for a transport that supports them. They stay off if an adapter or a log setting must see the messages.
+    /// Enables the lanes for a transport that supports them. They stay off if a transport adapter or Akka's message logging must see the
+    /// messages.
     /// </summary>
     public static PeerLanes Enable(ActorSystem system, Type transport)
     {

@@ -9,8 +9,9 @@ using static ActorQuorum.Platform.WireWriter;
 namespace ActorQuorum.Remoting.Lanes;
 
 /// <summary>
-/// The frame in which Akka.Remote sends a peer message. It consists of these protobuf messages from Akka's WireFormats.proto and
-/// ContainerFormats.proto:
+/// Writes and parses Akka.Remote's wire frame for a peer message by hand, so that the fast path (<see cref="PeerLanes"/>) can bypass
+/// Akka.Remote's actors and still produce identical bytes. The frame consists of these protobuf messages from Akka's WireFormats.proto
+/// and ContainerFormats.proto:
 /// <code>
 /// AkkaProtocolMessage { 1: AckAndEnvelopeContainer { 2: RemoteEnvelope {
 ///     1: ActorRefData { 1: path }, 2: Payload { 1: message, 2: serializer id, 3: manifest }, 5: sequence number } } }
@@ -18,7 +19,7 @@ namespace ActorQuorum.Remoting.Lanes;
 /// </summary>
 internal readonly struct RemoteFrame
 {
-    /// <summary>Only Akka's system messages have another sequence number.</summary>
+    /// <summary>The sequence number of all ordinary messages. Only Akka's system messages have a real one.</summary>
     private const ulong NoSequenceNumber = ulong.MaxValue;
 
     private readonly byte[] _recipient;
@@ -27,6 +28,7 @@ internal readonly struct RemoteFrame
     private readonly int _payloadBytes;
     private readonly int _envelopeBytes;
 
+    /// <summary>Creates the frame for a message.</summary>
     /// <param name="recipient">From <see cref="EncodeRecipient"/>.</param>
     /// <param name="message">The message.</param>
     public RemoteFrame(byte[] recipient, in SizedMessage message)
@@ -48,7 +50,9 @@ internal readonly struct RemoteFrame
         return bytes;
     }
 
-    /// <summary>Returns false for every other frame: a control frame, one with further fields, or a malformed one.</summary>
+    /// <summary>
+    /// Parses the frame of a peer message. Returns false for a control frame, a frame with additional fields, or a malformed one.
+    /// </summary>
     public static bool TryRead(ReadOnlyMemory<byte> frame, out ReceivedFrame received)
     {
         received = default;
@@ -105,7 +109,7 @@ internal readonly struct RemoteFrame
         field.Length == 1 + sizeof(ulong) && field[0] == WireReader.MakeTag(5, WireType.Fixed64)
         && BinaryPrimitives.ReadUInt64LittleEndian(field[1..]) == NoSequenceNumber;
 
-    /// <summary>Removes the first field, if it has this number and contains bytes.</summary>
+    /// <summary>Consumes the first field, if it is length-delimited and has this field number.</summary>
     private static bool TryTake(ref ReadOnlyMemory<byte> fields, int number, out ReadOnlyMemory<byte> content)
     {
         content = default;

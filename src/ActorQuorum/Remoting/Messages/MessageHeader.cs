@@ -18,7 +18,10 @@ internal readonly record struct MessageHeader(ulong ClusterId, MemberId From, Me
 
     public bool TakesBackups { get; init; }
 
-    /// <summary>The entry that a starting member must apply before it admits clients, if the sender is its leader.</summary>
+    /// <summary>
+    /// A log position at or after the sender's latest change to users and roles, or zero if authentication is disabled. If the sender is
+    /// its leader, a starting member must apply that entry before it admits clients, so that it does not grant revoked access.
+    /// </summary>
     public LogPosition UsersEntry { get; init; }
 
     /// <summary>The sender's name and address. Null in messages to nodes that already know the sender.</summary>
@@ -26,5 +29,5 @@ internal readonly record struct MessageHeader(ulong ClusterId, MemberId From, Me
 }
 
 /// <summary>The name and address of a message's sender.</summary>
-/// <remarks><c>BirthMs</c> is the sender's start time in Unix milliseconds. Only the constant election sets it.</remarks>
+/// <remarks><c>BirthMs</c> is the sender's start time in Unix milliseconds. Only the broadcast election sets it.</remarks>
 internal sealed record SenderContact(string Name, string Host, int Port, long BirthMs);

@@ -7,7 +7,10 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Remoting.Messages;
 
-/// <summary>Validates the contact details that nodes exchange in the constant election.</summary>
+/// <summary>
+/// Validates the names and addresses that nodes exchange in the broadcast election (<c>aq vote</c>), where any node may announce itself, so
+/// that they are safe to dial and to log.
+/// </summary>
 internal static class PeerContact
 {
     private const int ZeroWidthNonJoiner = 0x200C;

@@ -4,14 +4,21 @@ using ActorQuorum.Core.Voting;
 
 namespace ActorQuorum.Remoting.Messages;
 
-/// <summary>A message between nodes. The snapshot messages are in SnapshotMessages.cs.</summary>
+/// <summary>
+/// The base type of all messages between nodes, which <see cref="MessageEncoding"/> serializes. The messages for snapshot transfer and for
+/// repair are in SnapshotMessages.cs and ValueMessages.cs.
+/// </summary>
 internal abstract record PeerMessage;
 
+/// <summary>Wraps a message of the Raft protocol.</summary>
 internal sealed record Consensus(RaftMessage Message) : PeerMessage;
 
-/// <summary>Wraps a message of the constant election.</summary>
+/// <summary>Wraps a message of the broadcast election (<c>aq vote</c>).</summary>
 internal sealed record Ballot(VotingMessage Message) : PeerMessage;
 
+/// <summary>
+/// The kind of a client request: a write, a read, a membership change, or a lease request. The numbers are part of the wire format.
+/// </summary>
 internal enum RequestKind
 {
     Command = 0,
@@ -20,7 +27,7 @@ internal enum RequestKind
 
     Change = 2,
 
-    /// <summary>A keep-alive, or a query for the remaining time of a lease. The leader answers it without a log entry.</summary>
+    /// <summary>A keep-alive, or a query for a lease's remaining TTL. The leader serves it without a log entry.</summary>
     Lease = 3,
 }
 
@@ -31,28 +38,37 @@ internal enum RequestKind
 /// <param name="Timeout">The time left until the follower's deadline.</param>
 internal sealed record Forward(long RequestId, RequestKind Kind, ReadOnlyMemory<byte> Payload, TimeSpan Timeout) : PeerMessage
 {
-    /// <summary>Whether the follower needs no reply if the command's entry succeeds with an empty result. A reply does no harm.</summary>
+    /// <summary>
+    /// Whether the follower completes the request itself when it applies the command's entry, and so needs no reply if the command succeeds
+    /// with an empty result. A reply does no harm.
+    /// </summary>
     public bool AnswersItself { get; init; }
 
-    /// <summary>The follower's term, if it is a <see cref="ReadWitness"/> of its query. Otherwise zero.</summary>
+    /// <summary>
+    /// The follower's term if this query also counts as its confirmation of the leader for ReadIndex (see <see cref="ReadWitness"/>).
+    /// Otherwise zero.
+    /// </summary>
     public long Term { get; init; }
 
-    /// <summary>The follower's data directory, if there is a <see cref="Term"/>.</summary>
+    /// <summary>The ID of the follower's data directory, if <see cref="Term"/> is set.</summary>
     public ulong Incarnation { get; init; }
 }
 
-/// <summary>The leader's answer to <see cref="Forward"/>: a command's result, the read index for a query, or an error.</summary>
+/// <summary>The leader's response to <see cref="Forward"/>: a command's result, the read index for a query, or an error.</summary>
 /// <param name="RequestId">The follower's number for the request.</param>
 /// <param name="Result">The state machine's result, or the members after a change. Null if there is none.</param>
 /// <param name="Error">The error. Null if there is none.</param>
 /// <param name="Detail">The error's text.</param>
 /// <param name="ReadIndex">
-/// A node that has applied this index can answer the query (dissertation §6.4). Zero if the request was not a query.
+/// A node that has applied this index can serve the query (dissertation §6.4). Zero if the request was not a query.
 /// </param>
 internal sealed record ForwardReply(long RequestId, CommandResult? Result, QuorumError? Error, string? Detail, long ReadIndex = 0)
     : PeerMessage
 {
-    /// <summary>The entry that gave the result. The follower answers its client once it has applied this entry. Zero if unknown.</summary>
+    /// <summary>
+    /// The index of the entry that produced the result. The follower responds to its client once it has applied this entry. Zero if
+    /// unknown.
+    /// </summary>
     public long AppliedIndex { get; init; }
 
     /// <summary>The leader's revision at the read index. Zero if unknown.</summary>
@@ -68,7 +84,7 @@ internal sealed record RequestBatch(ImmutableArray<Forward> Forwards, ImmutableA
 /// <summary>The leader asks which processors a member has.</summary>
 internal sealed record ProcessorsRequest(long Number) : PeerMessage;
 
-/// <summary>The answer to <see cref="ProcessorsRequest"/>.</summary>
+/// <summary>The response to <see cref="ProcessorsRequest"/>.</summary>
 /// <param name="Number">Copied from the request, so that stale replies can be ignored.</param>
 /// <param name="Names">The names, in ordinal order.</param>
 internal sealed record ProcessorsReply(long Number, ImmutableArray<string> Names) : PeerMessage;
@@ -78,7 +94,11 @@ internal sealed record ProcessorsReply(long Number, ImmutableArray<string> Names
 /// </summary>
 internal sealed record SpaceShortage(Shortage Kind) : PeerMessage;
 
-/// <summary>The largest store that the sender's disk can hold. Sent every few seconds to members that support feature level 6.</summary>
+/// <summary>
+/// A member's periodic report of the largest store that its disk can hold, in bytes, from which every member computes the cluster's limit.
+/// Sent every few seconds to members that support feature level 6. It is the only regular message between all members, so it also carries
+/// the sender's quotas, version and clock.
+/// </summary>
 internal sealed record DiskLimit(long Bytes) : PeerMessage
 {
     /// <summary>The <see cref="Bytes"/> of a sender that has only quotas to report.</summary>
@@ -90,20 +110,22 @@ internal sealed record DiskLimit(long Bytes) : PeerMessage
     /// <summary>The sender's <c>storage.disk-quota</c>, or zero.</summary>
     public long StoreQuotaBytes { get; init; }
 
-    /// <summary>The <see cref="Bytes"/> that the disk would hold without other files. Zero before 0.12.0.</summary>
+    /// <summary>
+    /// The <see cref="Bytes"/> that the disk would hold without other applications' files. Zero from releases before 0.12.0.
+    /// </summary>
     public long WholeBytes { get; init; }
 
-    /// <summary>The sender's release. Empty before 0.12.0. This is the only regular message between all members.</summary>
+    /// <summary>The sender's release. Empty from releases before 0.12.0.</summary>
     public string Version { get; init; } = "";
 
-    /// <summary>The sender's wall clock, since 1970. Zero before 0.12.0.</summary>
+    /// <summary>The sender's wall clock, in Unix milliseconds. Zero from releases before 0.12.0.</summary>
     public long ClockMs { get; init; }
 }
 
 /// <summary>The kind of space that a member lacks. The numbers are part of the wire format.</summary>
 internal enum Shortage
 {
-    /// <summary>The member's release does not say.</summary>
+    /// <summary>The member's release does not report the kind.</summary>
     Unknown = 0,
     Disk = 1,
     MemoryQuota = 2,
@@ -118,13 +140,16 @@ internal enum Shortage
 /// <param name="AuthVersion">The version of the leader's users and roles. It must also match the member's.</param>
 internal sealed record DigestRequest(long Number, long Index, long Revision, long Compacted, long AuthVersion) : PeerMessage
 {
-    /// <summary>The log index at which the leader's past writes were last sealed. It must also match the member's.</summary>
+    /// <summary>
+    /// The log index at which the checksum of the leader's write deduplication records was last fixed. It must also match the member's.
+    /// </summary>
     public long SealIndex { get; init; }
 
+    /// <summary>The leader's compacted revision for journal keys. It must also match the member's.</summary>
     public long JournalsCompacted { get; init; }
 }
 
-/// <summary>The answer to <see cref="DigestRequest"/>. The hash is null if the member cannot compute a comparable one.</summary>
+/// <summary>The response to <see cref="DigestRequest"/>. The hash is null if the member cannot compute a comparable one.</summary>
 internal sealed record DigestReply(long Number, ulong? Hash) : PeerMessage;
 
 /// <summary>The receiver's hash differs from the majority's, so the receiver must replace its state.</summary>
@@ -133,6 +158,9 @@ internal sealed record DigestMismatch(long Number) : PeerMessage;
 /// <summary>Asks a member for its status, for display to operators.</summary>
 internal sealed record SummaryRequest(long Number) : PeerMessage;
 
+/// <summary>
+/// The response to <see cref="SummaryRequest"/>. A member that has problems also sends it unrequested, with the number zero.
+/// </summary>
 internal sealed record SummaryReply(long Number, PeerSummary Summary) : PeerMessage;
 
 /// <summary>Opens a connection to a member. The receiver's serializer consumes it, so no actor handles it.</summary>

@@ -18,7 +18,10 @@ internal static class PeerProtocol
     /// <summary>The newest version that this release reads.</summary>
     public static uint Newest => ForLevel(FeatureLevel.Current);
 
-    /// <summary>Returns the version that the members of a cluster send at a feature level. A released pair never changes.</summary>
+    /// <summary>
+    /// Returns the protocol version that the members of a cluster send at a feature level. The version of a released level must never
+    /// change.
+    /// </summary>
     public static uint ForLevel(int level) => level switch
     {
         1 => 2,

@@ -3,7 +3,10 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Remoting.Messages;
 
-/// <summary>The status that a node reports to other members. All times are durations, because clocks differ between machines.</summary>
+/// <summary>
+/// The status that a node reports to other members, for display to operators and for comparing their states. All times are durations,
+/// because clocks differ between machines.
+/// </summary>
 internal sealed record PeerSummary
 {
     public const int MaxVersionLength = 100;
@@ -28,7 +31,7 @@ internal sealed record PeerSummary
 
     public long AppliedIndex { get; init; }
 
-    /// <summary>The store's revision at that index. Zero if unknown.</summary>
+    /// <summary>The store's revision at <see cref="AppliedIndex"/>. Zero if unknown.</summary>
     public long Revision { get; init; }
 
     public TimeSpan Uptime { get; init; }
@@ -39,7 +42,7 @@ internal sealed record PeerSummary
     /// <summary>The memory used by the key-value store.</summary>
     public long StateSizeBytes { get; init; }
 
-    /// <summary>The <see cref="StateSizeBytes"/> at which puts are refused.</summary>
+    /// <summary>The <see cref="StateSizeBytes"/> at which puts are rejected.</summary>
     public long StateQuotaBytes { get; init; }
 
     /// <summary>The size of the store's values on the disk. Zero for a release that keeps them in memory.</summary>
@@ -48,16 +51,16 @@ internal sealed record PeerSummary
     /// <summary>The size of the whole store.</summary>
     public long StoreBytes => StateSizeBytes + ValueBytes;
 
-    /// <summary>The <see cref="StoreBytes"/> at which puts are refused. Zero if the disk is the limit.</summary>
+    /// <summary>The <see cref="StoreBytes"/> at which puts are rejected. Zero if the disk is the limit.</summary>
     public long DiskQuotaBytes { get; init; }
 
-    /// <summary>How often a damaged value was found since startup.</summary>
+    /// <summary>How often a corrupt value was found since startup.</summary>
     public long DamagedValues { get; init; }
 
-    /// <summary>The number of damaged values that were healed since startup.</summary>
+    /// <summary>The number of corrupt values that were repaired since startup.</summary>
     public long HealedValues { get; init; }
 
-    /// <summary>Journal data deleted before this revision has left the member's files. Zero after a start.</summary>
+    /// <summary>Journal data that was deleted before this revision has been purged from the member's files. Zero after a start.</summary>
     public long PurgedRevision { get; init; }
 
     /// <summary>The number of requests since startup. Exactly one member counts each request.</summary>
@@ -72,7 +75,7 @@ internal sealed record PeerSummary
     /// <summary>The most recent elections, newest first.</summary>
     public ImmutableArray<ElectionRecord> Elections { get; init; } = [];
 
-    /// <summary>The node's own problems. Their member is not sent, because it is the sender.</summary>
+    /// <summary>The conditions that the node reports to its operator. Their member ID is not sent, because it is the sender's.</summary>
     public ImmutableArray<MemberProblem> Problems { get; init; } = [];
 }
 

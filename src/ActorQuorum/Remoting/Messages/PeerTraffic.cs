@@ -13,11 +13,13 @@ internal sealed class PeerTraffic
 
     public long ReceivedBytes => Interlocked.Read(ref _receivedBytes);
 
-    /// <summary>The number of messages that found no connection to the member, or were too large.</summary>
+    /// <summary>The number of messages that were sent without a connection to the member, or were too large.</summary>
     public long SendFailures => Interlocked.Read(ref _sendFailures);
 
+    /// <summary>The number of messages that used the fast path (see <see cref="PeerLanes"/>).</summary>
     public long LaneMessages => Interlocked.Read(ref _laneMessages);
 
+    /// <summary>The number of messages that went through Akka.Remote's endpoint actors.</summary>
     public long EndpointMessages => Interlocked.Read(ref _endpointMessages);
 
     public void RecordPath(bool isOnLane) => Interlocked.Increment(ref isOnLane ? ref _laneMessages : ref _endpointMessages);

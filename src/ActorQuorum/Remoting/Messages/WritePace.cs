@@ -1,11 +1,15 @@
 namespace ActorQuorum.Remoting.Messages;
 
-/// <summary>The bytes a second that a member's index can take. A member with a backlog sends it to a leader of feature level 9.</summary>
-/// <param name="WriteBytes">For commands that add keys or versions.</param>
-/// <param name="DeleteBytes">For tombstones. Zero if the member has neither memory nor room for more.</param>
+/// <summary>
+/// The write rates, in bytes per second, that a member's key index can sustain. A member whose index maintenance is behind sends this to
+/// the leader, which throttles writes accordingly (from feature level 9).
+/// </summary>
+/// <param name="WriteBytes">The rate for commands that add keys or versions.</param>
+/// <param name="DeleteBytes">The rate for tombstones. Zero if the member has neither memory nor disk space for more.</param>
 internal sealed record WritePace(long WriteBytes, long DeleteBytes) : PeerMessage
 {
     public static WritePace Unlimited { get; } = new(long.MaxValue, long.MaxValue);
 
+    /// <summary>Returns the lower of each pair of rates.</summary>
     public WritePace Limit(WritePace other) => new(Math.Min(WriteBytes, other.WriteBytes), Math.Min(DeleteBytes, other.DeleteBytes));
 }

@@ -17,7 +17,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     // The first frame is Akka's handshake, which contains only an address and a uid.
     private const int FirstFrameLimitBytes = 4 << 10;
 
-    /// <summary>A buffer up to this size stays for a number of reads, because more large frames are likely.</summary>
+    /// <summary>A grown buffer up to this size is kept for <c>MaxOversizedReads</c> reads, because more large frames are likely.</summary>
     private const int MaxKeptBytes = 1 << 20;
     private const int MaxOversizedReads = 32;
 
@@ -26,7 +26,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     private int _start;
     private int _end;
 
-    /// <summary>Whether <see cref="TakeComplete"/> has left the beginning of a frame.</summary>
+    /// <summary>Whether an incomplete frame remains after <see cref="TakeComplete"/>.</summary>
     public bool IsInsideFrame => _end > _start;
 
     /// <summary>The payload of the first frame, once <see cref="HasFirstFrame"/> is true. The frame stays in the buffer.</summary>
@@ -43,7 +43,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
         return _end - _start - PrefixBytes >= length;
     }
 
-    /// <summary>Takes the complete frames that have arrived. They are valid until the next read.</summary>
+    /// <summary>Removes and returns the complete frames that have arrived. They are valid until the next read.</summary>
     /// <param name="limitBytes">The maximum size of a payload.</param>
     /// <returns>The frames with their lengths, for <see cref="Split"/>; empty if none is complete.</returns>
     /// <exception cref="FrameSizeException">A frame exceeds the limit. No memory was allocated for it.</exception>
@@ -82,7 +82,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
         return count > 0;
     }
 
-    /// <summary>Like <see cref="FillAsync"/>, but blocks this thread, and needs no other.</summary>
+    /// <summary>Like <see cref="FillAsync"/>, but blocks the calling thread instead of using the thread pool.</summary>
     public bool Fill()
     {
         MakeRoom();

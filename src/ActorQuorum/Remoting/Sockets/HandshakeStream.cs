@@ -3,7 +3,10 @@ using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>A socket whose reads continue on the thread pool during the handshake, which signs data and checks certificates.</summary>
+/// <summary>
+/// A network stream whose reads continue on the thread pool until the connection is established. The TLS handshake signs data and checks
+/// certificates, which is too slow for the thread that polls all sockets (see <see cref="PollingThread"/>).
+/// </summary>
 internal sealed class HandshakeStream(Socket socket) : NetworkStream(socket, ownsSocket: true)
 {
     public bool IsEstablished { get; set; }

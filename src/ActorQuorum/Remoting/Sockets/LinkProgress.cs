@@ -1,13 +1,16 @@
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
-/// Tells a slow connection from a dead one. One frame can take longer than every timeout, and the operating system hides the progress of a
-/// write until much of its buffer is free. So the reader of an incomplete frame sends receipts, which the writer counts as progress.
+/// Distinguishes a slow peer connection from a dead one. A single large frame can take longer than every timeout, and the operating system
+/// hides the progress of a write until much of its buffer is free. So while a frame is incomplete, its reader periodically sends a
+/// *receipt*, a small acknowledgement that the writer counts as progress.
 /// </summary>
-/// <remarks>The read loop records, and any thread can ask.</remarks>
+/// <remarks>Only the read loop records events, but any thread can read the properties.</remarks>
 internal sealed class LinkProgress(TimeProvider time, TimeSpan stallTimeout)
 {
-    /// <summary>A frame is slow once it has taken this long. This is well below the time that any actor waits for an answer.</summary>
+    /// <summary>
+    /// A frame counts as slow once it has taken this long, which is well below the time that any actor waits for a response.
+    /// </summary>
     public static readonly TimeSpan SlowFrameTime = TimeSpan.FromMilliseconds(250);
 
     private const long Never = long.MinValue;
@@ -44,8 +47,8 @@ internal sealed class LinkProgress(TimeProvider time, TimeSpan stallTimeout)
     }
 
     /// <summary>Records a read, and returns whether a receipt is due.</summary>
-    /// <param name="hasCompletedFrame">Whether the read has brought the end of a frame.</param>
-    /// <param name="isInsideFrame">Whether the read has ended before the end of a frame.</param>
+    /// <param name="hasCompletedFrame">Whether the read completed a frame.</param>
+    /// <param name="isInsideFrame">Whether an incomplete frame remains after the read.</param>
     public bool RecordRead(bool hasCompletedFrame, bool isInsideFrame)
     {
         if (!isInsideFrame)
@@ -59,7 +62,8 @@ internal sealed class LinkProgress(TimeProvider time, TimeSpan stallTimeout)
         Volatile.Write(ref _lastBytesAt, now);
         if (hasCompletedFrame || _frameStartedAt == Never) Volatile.Write(ref _frameStartedAt, now);
 
-        // A fast link gets no receipts. One that meets a closed socket would reset the connection, and discard the peer's last messages.
+        // Send no receipts on a fast link, because a receipt that reaches a closed socket would reset the connection and discard the peer's
+        // last messages.
         if (_unreportedSince == Never) _unreportedSince = now;
         if (GetTimeSince(_unreportedSince) < SlowFrameTime) return false;
         _unreportedSince = now;

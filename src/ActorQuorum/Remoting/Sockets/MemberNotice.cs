@@ -5,8 +5,9 @@ using ActorQuorum.Platform;
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
-/// The committed members that a node reports on its incoming connections. That is the only way to reach a member that was removed while it
-/// was down. The frame is Akka's heartbeat with the additional field 14, which older releases ignore.
+/// The committed membership, which a node announces on its incoming connections. This is the only way for a member that was removed while
+/// it was down to learn of its removal, because the others no longer connect to it. The frame is Akka's heartbeat with the additional field
+/// 14, which older releases ignore.
 /// </summary>
 /// <param name="ClusterId">The sender's cluster.</param>
 /// <param name="Term">The term of the entry at <paramref name="Index"/>.</param>

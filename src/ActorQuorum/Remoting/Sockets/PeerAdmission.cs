@@ -41,18 +41,18 @@ internal sealed class PeerAdmission : IExtension
     /// <param name="advertisedHost">The host in the caller's Akka handshake, or an empty string.</param>
     /// <param name="own">This node's certificate.</param>
     /// <param name="ownHost">This node's host, which other members can share.</param>
-    /// <param name="cancellationToken">Ends the wait for the name server.</param>
+    /// <param name="cancellationToken">Cancels the wait for the name server.</param>
     public async Task<string?> CheckAsync(
         X509Certificate2 certificate, string advertisedHost, X509Certificate2 own, string ownHost, CancellationToken cancellationToken)
     {
         if (IsForMember(certificate, ownHost) || IsForLeader(certificate)) return null;
 
-        // A common name is usually a user's name, unless this cluster's certificates name their hosts that way.
+        // Accept a common name as a host only if this cluster's own certificates use it that way, because it is usually a user's name.
         if (!certificate.IsValidFor(advertisedHost, allowsCommonName: !own.ListsHosts())) return NotForMember;
         if (!AdmitsUnknownHosts()) return UnknownHost;
         try
         {
-            // Some CAs, such as Vault, copy a user's name into the subject alternative names.
+            // Require that the host resolves, because some CAs, such as Vault, copy a user's name into the subject alternative names.
             await new HostAndPort(advertisedHost.Trim('[', ']'), 0).ResolveAsync(cancellationToken).ConfigureAwait(false);
             return null;
         }

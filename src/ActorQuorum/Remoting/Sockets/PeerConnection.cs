@@ -1,12 +1,12 @@
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>The outgoing connection to another member.</summary>
+/// <summary>The status of the outgoing connection to another member.</summary>
 internal readonly record struct PeerConnection(MemberId Id, bool IsConnected)
 {
-    /// <summary>The last list of members that the member has reported. It outlasts the connection.</summary>
+    /// <summary>The membership that the member last announced. It is retained after the connection closes.</summary>
     public MemberNotice? Notice { get; init; }
 
-    /// <summary>Only an inspection measures the queue.</summary>
+    /// <summary>The send queue. It is measured only for debug reports.</summary>
     public PeerQueue Queue { get; init; }
 }
 

@@ -12,8 +12,9 @@ using Akka.Remote.Transport;
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
-/// Opens the outgoing connections of a transport. An attempt waits for its backoff, and then has one timeout to resolve the name, connect
-/// and complete the TLS handshake. A connection is closed when its name moves to another address.
+/// Opens the outgoing connections of a <see cref="SocketTransport"/>. An attempt waits for its backoff, and then has one timeout in which
+/// to resolve the host name, connect and complete the TLS handshake. An open connection is closed when its host name starts resolving to
+/// another address.
 /// </summary>
 internal sealed class PeerDialer(SocketTransport transport, PortTls? files, CancellationToken stopping)
 {
@@ -150,17 +151,25 @@ internal sealed class DialBackoff(TimeProvider time)
     }
 }
 
-/// <summary>Resolves the host names of other members. A result serves one attempt to connect, because addresses can change.</summary>
+/// <summary>
+/// Resolves the host names of other members. A result is used for only one connection attempt, because addresses can change.
+/// </summary>
 internal sealed class PeerNames(Func<HostAndPort, Task<IPAddress[]>> resolve)
 {
     private const int MaxLookups = 1024;
 
-    /// <summary>A name server may return only some of a name's addresses, so a single miss proves little.</summary>
+    /// <summary>
+    /// How many consecutive lookups must lack the connected address. A name server may return only some of a name's addresses, so one is
+    /// not enough.
+    /// </summary>
     private const int MissesOfMovedName = 2;
 
     private readonly ConcurrentDictionary<HostAndPort, Task<IPAddress[]>> _lookups = new();
 
-    /// <summary>A lookup that outlasts its attempt serves the next one. Otherwise a slow name server would fail them all.</summary>
+    /// <summary>
+    /// Resolves a name. A lookup that outlasts its connection attempt is reused by the next one, because a slow name server would otherwise
+    /// fail them all.
+    /// </summary>
     /// <exception cref="SocketException">The name does not resolve, or the token was cancelled first.</exception>
     public async Task<IPAddress[]> ResolveAsync(HostAndPort address, CancellationToken cancellationToken)
     {
@@ -173,8 +182,8 @@ internal sealed class PeerNames(Func<HostAndPort, Task<IPAddress[]>> resolve)
     }
 
     /// <summary>
-    /// Waits until a name no longer has the address that a connection uses. Such a connection may never fail by itself: when pods
-    /// restart together, a stale name can lead to another member, which accepts the connection and refuses the messages.
+    /// Waits until a name no longer resolves to the address that a connection uses. Such a connection may never fail by itself: when pods
+    /// restart together, a stale name can lead to another member, which accepts the connection and rejects the messages.
     /// </summary>
     /// <returns>The new addresses, or null if the connection was closed first.</returns>
     public async Task<IPAddress[]?> WaitForMoveAsync(HostAndPort address, IPAddress connected, TimeSpan interval, Task closed)

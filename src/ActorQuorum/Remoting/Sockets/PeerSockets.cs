@@ -4,11 +4,15 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>Sockets for connections between members.</summary>
+/// <summary>
+/// Creates and configures the TCP sockets of <see cref="SocketTransport"/>: the listener on the peer port, and the outgoing connections to
+/// other members.
+/// </summary>
 internal static class PeerSockets
 {
     private const int Backlog = 128;
 
+    /// <summary>Opens the listening socket.</summary>
     /// <exception cref="IOException">The address cannot be used. The message says what to do.</exception>
     public static async Task<Socket> ListenAsync(HostAndPort address, CancellationToken cancellationToken)
     {
@@ -91,7 +95,9 @@ internal static class PeerSockets
         TrySet(socket, SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, seconds);
     }
 
-    /// <summary>Sets an option that a connection can do without. Older versions of Windows, Wine and sandboxes refuse some.</summary>
+    /// <summary>
+    /// Sets a non-essential option, and ignores a failure, because older versions of Windows, Wine and sandboxes reject some options.
+    /// </summary>
     public static void TrySet(Socket socket, SocketOptionLevel level, SocketOptionName option, int value)
     {
         try
@@ -100,7 +106,7 @@ internal static class PeerSockets
         }
         catch (SocketException)
         {
-            // If the socket itself is broken, its next use says so.
+            // If the socket itself is broken, its next use throws.
         }
     }
 

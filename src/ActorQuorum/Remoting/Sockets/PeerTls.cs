@@ -5,12 +5,14 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>The settings and the handshakes of mutual TLS between members.</summary>
+/// <summary>
+/// Reads the settings for mutual TLS between members, and creates the <see cref="SslStream"/> options for both sides of the handshake.
+/// </summary>
 internal static class PeerTls
 {
     public const string Section = "akka.remote.socket.tls";
 
-    /// <summary>The settings that only TLS can honour.</summary>
+    /// <summary>The settings that have no effect without TLS.</summary>
     private static readonly string[] s_tlsKeys =
         ["certificate.path", "min-version", "cipher-suites", "revocation-list", "allowed-common-names", "allowed-hostnames"];
 
@@ -83,7 +85,7 @@ internal static class PeerTls
 
     private static InvalidOperationException Invalid(string key, string problem) => new($"{Section}.{key} {problem}");
 
-    /// <summary>A variable or a flag holds a list in one string, separated by commas.</summary>
+    /// <summary>Reads a list. An environment variable or a command-line flag supplies it as one comma-separated string.</summary>
     private static string[] ReadList(Config config, string key) => config.GetValue(key)?.IsArray() == true
         ? [.. config.GetStringList(key)]
         : (config.GetString(key) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);

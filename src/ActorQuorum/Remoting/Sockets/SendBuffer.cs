@@ -7,8 +7,9 @@ using ActorQuorum.Remoting.Lanes;
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
-/// Buffers outgoing frames as slices, each for one write. A slice is part of a pooled array, or of a <see cref="SharedPayload"/>. A single
-/// growing array would need up to three times the size of the frames.
+/// Buffers a connection's outgoing frames as a list of slices, each of which is sent with one write. A slice is part of a pooled array, or
+/// refers to a large payload without copying it (<see cref="SharedPayload"/>). A single growing array would need up to three times the size
+/// of the frames.
 /// </summary>
 internal sealed class SendBuffer
 {

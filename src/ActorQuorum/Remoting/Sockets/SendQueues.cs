@@ -5,7 +5,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>Shows the open sockets of an actor system and their send queues. Akka.Remote gives no access to its transports.</summary>
+/// <summary>
+/// The Akka extension through which <see cref="RemotePeers"/> inspects the open connections of the <see cref="SocketTransport"/>: their
+/// send queues, progress, resolved addresses and TLS state. It is needed because Akka.Remote gives no access to its transports.
+/// </summary>
 internal sealed class SendQueues : IExtension
 {
     private readonly ConcurrentDictionary<(string? Host, int? Port), MemberNotice> _notices = new();
@@ -18,6 +21,7 @@ internal sealed class SendQueues : IExtension
 
     public static SendQueues Get(ActorSystem system) => system.WithExtension<SendQueues, Provider>();
 
+    /// <summary>Registers the transport's connections.</summary>
     /// <param name="open">A live view of the open connections, which any thread can enumerate.</param>
     public void Observe(IEnumerable<SocketAssociation> open) => _open = open;
 

@@ -10,8 +10,10 @@ using Google.Protobuf;
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
-/// One connection to another member. Outgoing frames are buffered until the <see cref="EventLoop"/> has run the actors that are ready,
-/// so that a single system call sends everything they wrote.
+/// One TCP or TLS connection to another member, as Akka.Remote's association handle for <see cref="SocketTransport"/>. Outgoing frames are
+/// buffered until the <see cref="EventLoop"/> has run the actors that are ready, so that a single system call sends everything they wrote.
+/// Two buffers alternate, one being filled while the other is sent. The connection is closed if its queue overflows or the peer stops
+/// reading.
 /// </summary>
 internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
 {
@@ -30,7 +32,7 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
     private bool _isClosing;
     private bool _isClosed;
 
-    /// <summary>Takes over a stream after its TLS handshake, if there is one.</summary>
+    /// <summary>Takes ownership of a stream after its TLS handshake, if there is one.</summary>
     public SocketAssociation(SocketTransport transport, Stream stream, FrameBuffer received, Address local, Address remote)
         : base(local, remote)
     {

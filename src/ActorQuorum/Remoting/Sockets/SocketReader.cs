@@ -4,14 +4,18 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>Reads the frames of one connection, and passes them to their lane or to Akka.</summary>
+/// <summary>
+/// The read loop of one peer connection. It splits the stream into frames, and delivers each directly to its actor through the fast path
+/// (<see cref="PeerLanes"/>) or else to Akka.Remote. It pauses while the actors' mailboxes are full (<see cref="InboundLoad"/>), and sends
+/// progress receipts and membership announcements to the peer.
+/// </summary>
 internal sealed class SocketReader(
     SocketAssociation connection, SocketTransport transport, FrameBuffer received, IHandleEventListener listener)
 {
     // Allowance for Akka's header, which Akka adds after checking a message against the frame limit.
     private const int HeaderBytes = 64;
 
-    // A read can continue on the thread that polls all sockets. A busy connection must give that thread back.
+    // A read can continue on the thread that polls all sockets, so a busy connection must yield that thread after this many reads.
     private const int MaxReadsWithoutWait = 2;
 
     private static readonly InboundPayload s_heartbeat = new(ByteString.CopyFrom(LinkProgress.Heartbeat.Span));
@@ -39,7 +43,9 @@ internal sealed class SocketReader(
         }
     }
 
-    /// <summary>An asynchronous read would need the thread pool, which the program around the node may block.</summary>
+    /// <summary>
+    /// Reads on a dedicated thread, because asynchronous reads would need the thread pool, which the embedding application may block.
+    /// </summary>
     private void ReadOnOwnThread()
     {
         do
@@ -83,7 +89,10 @@ internal sealed class SocketReader(
             _sentNotice = notice;
     }
 
-    /// <summary>Akka's failure detector sees neither incomplete frames nor those of a lane. Its handshake must come first.</summary>
+    /// <summary>
+    /// Feeds a synthetic heartbeat to Akka's failure detector, which sees neither incomplete frames nor those on the fast path. It waits
+    /// until Akka's handshake has been delivered.
+    /// </summary>
     private void ReportLife()
     {
         var now = transport.Time.GetTimestamp();

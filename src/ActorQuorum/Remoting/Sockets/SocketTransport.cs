@@ -16,7 +16,12 @@ using Akka.Remote.Transport;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>The Akka.Remote transport between members. It uses plain TCP or mutual TLS.</summary>
+/// <summary>
+/// The custom Akka.Remote transport between members, over plain TCP or mutual TLS, with length-prefixed frames. It listens on the peer
+/// port, and passes a connection to Akka only after the peer has authenticated and sent its first frame. It also limits the number of
+/// connections, so that one host cannot lock out the others. <see cref="PeerDialer"/> opens the outgoing connections, and each connection
+/// is a <see cref="SocketAssociation"/>.
+/// </summary>
 internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport, IDisposable
 {
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromSeconds(10);
@@ -58,7 +63,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
 
     public PeerLanes Lanes { get; }
 
-    /// <summary>How often a connection tells Akka's failure detector that bytes are arriving.</summary>
+    /// <summary>How often a connection feeds a synthetic heartbeat to Akka's failure detector while bytes are arriving.</summary>
     public TimeSpan LifeReportPeriod { get; }
 
     public TimeProvider Time { get; }
@@ -91,7 +96,10 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         return (_local, listener);
     }
 
-    /// <summary>Validates the address as <see cref="Listen"/> does, without a socket. It may belong to another machine.</summary>
+    /// <summary>
+    /// Validates the listen address as <see cref="Listen"/> does, but without opening a socket, so the address may belong to another
+    /// machine.
+    /// </summary>
     public async Task CheckListenAsync()
     {
         EndPoint address = new DnsEndPoint(Options.Listen.Host, Options.Listen.Port);
@@ -103,7 +111,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         }
         catch (SocketException)
         {
-            // The name of another machine is not loopback.
+            // The name belongs to another machine, so treat it as non-loopback.
         }
 
         CheckExposure(address);
@@ -279,7 +287,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         }
     }
 
-    /// <summary>Lets a rejected caller find out whether it was removed.</summary>
+    /// <summary>Sends the committed membership to a rejected caller, so that it can find out whether it was removed.</summary>
     private async Task SendNoticeAsync(Stream stream, CancellationToken cancellationToken)
     {
         if (PeerAdmission.Get(System).GetNotice()?.ToFrame() is not { } frame) return;

@@ -43,12 +43,14 @@ internal sealed class SocketTransportOptions(Config config)
         Array.Find([$"listen-{key}", $"bind-{key}"], path => !string.IsNullOrEmpty(config.GetString(path))) ?? key;
 }
 
+/// <summary>Passes an already bound socket to <see cref="SocketTransport"/>, which then does not open its own.</summary>
 internal sealed class ListeningSocketSetup(Socket socket) : Setup
 {
     /// <summary>The transport takes ownership of this socket.</summary>
     public Socket Socket => socket;
 }
 
+/// <summary>Replaces the clock with which <see cref="SocketTransport"/> measures the progress and stalls of its connections.</summary>
 internal sealed class LinkTimeSetup(TimeProvider time) : Setup
 {
     public TimeProvider Time => time;

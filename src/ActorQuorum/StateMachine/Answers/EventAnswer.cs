@@ -4,7 +4,9 @@ using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.StateMachine.Answers;
 
-/// <summary>Encodes changes as etcd's events.</summary>
+/// <summary>
+/// Encodes key changes as the protobuf <c>Event</c> messages of etcd's watch responses, directly from the stored versions.
+/// </summary>
 internal static class EventAnswer
 {
     private const int EventsField = 11;
@@ -23,7 +25,7 @@ internal static class EventAnswer
         return field;
     }
 
-    /// <summary>Like <see cref="Encode"/>, into <see cref="GetSize"/> bytes.</summary>
+    /// <summary>Like <see cref="Encode"/>, but writes into a buffer of <see cref="GetSize"/> bytes.</summary>
     public static void Write(KeyVersion change, KeyVersion? previous, Span<byte> field)
     {
         var writer = new WireWriter(field);

@@ -10,8 +10,9 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.StateMachine.Answers;
 
 /// <summary>
-/// Encodes the store's responses in etcd's format, without the header. Each method computes the size first, then fills a single array,
-/// which is charged to a memory budget until it is complete. A null budget means that no caller is waiting, so only the size is computed.
+/// Encodes the responses to put, delete and range requests in etcd's protobuf format, without the header. Each method computes the size
+/// first, then fills a single array, which is charged to a memory budget until it is complete. A null budget means that no caller is
+/// waiting, so only the size is computed. The numeric literals are the field numbers of etcd's messages.
 /// </summary>
 internal static class KeyValueAnswer
 {
@@ -95,10 +96,10 @@ internal static class KeyValueAnswer
         var size = GetTrailerSize(hasMore, count);
         var remaining = selected;
 
-        // Each key is visited twice.
+        // Each key is visited twice: once to compute the size, and once to encode it.
         ReadMeter.Expect(2L * selected);
 
-        // Decoding a page from the index files twice would cost more than keeping it.
+        // Cache a small page of keys from the first pass, because decoding it from the SSTables twice would cost more.
         List<KeyVersion>? page = null;
         var keyBytes = 0L;
         using var sizing = root.Scan(fields.Interval, revision);

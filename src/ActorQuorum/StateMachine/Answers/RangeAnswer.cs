@@ -12,7 +12,7 @@ namespace ActorQuorum.StateMachine.Answers;
 /// </summary>
 internal static class RangeAnswer
 {
-    /// <summary>Additional room for a sort with a limit, so that a small limit does not sort after every few keys.</summary>
+    /// <summary>Extra buffer capacity for a sort with a limit, so that a small limit does not cause a sort after every few keys.</summary>
     private const int SpareKeys = 256;
 
     private const int MaxKeptKeys = 256;
@@ -20,8 +20,8 @@ internal static class RangeAnswer
 
     /// <summary>Returns the response, or null if it would be too large.</summary>
     /// <remarks>
-    /// A query gives up if the budget has no room for the collected keys. A command goes on, because every member must find the same size.
-    /// Only one command runs at a time.
+    /// A read-only query stops if the memory budget cannot hold the collected keys. A replicated command continues regardless, because
+    /// every member must compute the same size, and only one command runs at a time.
     /// </remarks>
     public static EncodedAnswer? Encode(
         IKeyReader root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
@@ -40,7 +40,7 @@ internal static class RangeAnswer
             return isFound ? KeyValueAnswer.Range(found, fields.KeysOnly, memory) : default(EncodedAnswer);
         }
 
-        // The scan of a short range also counts it.
+        // Fast path: if the range has only a few keys, one scan both lists and counts them.
         if (revision == IKeyReader.Newest && !fields.CountOnly && fields.Limit is <= 0 or >= FewKeys.Length)
         {
             var few = default(FewKeys);
@@ -58,7 +58,7 @@ internal static class RangeAnswer
     {
         var (count, matches, sizeBytes, loadedBytes) = (0, 0, 0L, 0L);
 
-        // A short range is kept, because scanning the index files twice would cost more.
+        // Cache the keys of a short range, because scanning the SSTables twice would cost more.
         var isShort = revision == IKeyReader.Newest && root.Count(fields.Interval) <= MaxKeptKeys;
         List<KeyVersion>? kept = isShort ? [] : null;
         foreach (var slot in root.Scan(fields.Interval, revision))
@@ -72,7 +72,7 @@ internal static class RangeAnswer
             sizeBytes += KeyValueAnswer.GetSize(slot, fields.KeysOnly);
         }
 
-        // The size of a complete response does not depend on its order, so one that will not be built needs no sorting.
+        // The size of an untruncated response does not depend on its order, so skip the sort if the response will not be built.
         var hasMore = fields.Limit > 0 && matches > fields.Limit;
         if (!hasMore)
         {
@@ -103,7 +103,9 @@ internal static class RangeAnswer
         }
     }
 
-    /// <summary>Collects the keys that can be in the response. Whenever the buffer is full, it drops those beyond the limit.</summary>
+    /// <summary>
+    /// Collects the keys that can be in the response. Whenever the buffer is full, it is sorted and truncated to the limit.
+    /// </summary>
     private static Span<KeyVersion> Collect(LiveKeys scan, in RangeFields fields, KeyVersion[] found, bool isLimitedFirst)
     {
         var filled = 0;

@@ -8,9 +8,9 @@ namespace ActorQuorum.StateMachine.Answers;
 /// revision after that operation. The header of a nested txn is empty.
 /// </summary>
 /// <remarks>
-/// The responses are kept in one flat list, in which a nested txn precedes its operations. They are charged to the budget until this object
-/// is disposed. If no caller waits, or once the budget is exhausted, only the size is computed. A small answer is never charged, because
-/// all members must be able to remember it for a retry.
+/// The responses are kept in one flat list, in which a nested txn precedes its operations. They are charged to the memory budget until this
+/// object is disposed. If no caller is waiting, or once the budget is exhausted, only the size is computed. A small response is never
+/// charged, because every member must be able to remember it for a retry.
 /// </remarks>
 internal sealed class TxnAnswer : IDisposable
 {
@@ -35,7 +35,7 @@ internal sealed class TxnAnswer : IDisposable
     private int _partCount;
     private long _reservedBytes;
 
-    /// <summary>A lower bound for the size of the whole answer.</summary>
+    /// <summary>A lower bound for the size of the whole response.</summary>
     private long _leastBytes;
 
     /// <summary>The size of the innermost txn that has not ended.</summary>
@@ -111,7 +111,7 @@ internal sealed class TxnAnswer : IDisposable
         return new(_sizeBytes, payload);
     }
 
-    /// <summary>Drops the responses, and returns their memory.</summary>
+    /// <summary>Drops the collected responses and returns their memory to the budget.</summary>
     public void Dispose()
     {
         _parts = null;

@@ -35,8 +35,9 @@ internal static class VersionSort
     private static int CompareKeys(KeyVersion left, KeyVersion right) => left.Key.AsSpan().SequenceCompareTo(right.Key);
 
     /// <summary>
-    /// Holds two values at a time, and reads most values only once. Each is ranked by where and how it differs from a pivot. Only values
-    /// with the same rank are read again, with a pivot of their own.
+    /// Sorts by value while holding only two values in memory, because values can be large and on disk. As in a multikey quicksort, each
+    /// value is ranked by where and how it differs from a pivot. Only values of equal rank are read again, against a new pivot from their
+    /// group.
     /// </summary>
     private static void SortByValue(Span<KeyVersion> versions, bool isDescending)
     {

@@ -4,61 +4,85 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>The events of one persistence id in an <see cref="AppendBatch"/>.</summary>
-/// <param name="Number">The place in the batch, from 0.</param>
-/// <param name="Id">The persistence id.</param>
-/// <param name="KnownHighest">The record is refused if the id's head is above this number. See <see cref="AppendBatch.IsStrict"/>.</param>
-/// <param name="LastSequenceNr">The new head.</param>
+/// <summary>
+/// The events that one atomic write adds to one persistence ID, as part of an <see cref="AppendBatch"/>. They are stored together under one
+/// key.
+/// </summary>
+/// <param name="Number">The zero-based position in the batch.</param>
+/// <param name="Id">The persistence ID.</param>
+/// <param name="KnownHighest">
+/// The highest sequence number that the writer knows of. The record is rejected if the stored one (the head) is higher. See also
+/// <see cref="AppendBatch.IsStrict"/>.
+/// </param>
+/// <param name="LastSequenceNr">The sequence number of the last event, which becomes the new head.</param>
 /// <param name="Events">The number of events.</param>
 /// <param name="Tags">The tags of all events.</param>
-/// <param name="Value">The record, with epoch 0.</param>
+/// <param name="Value">The encoded events. Their epoch field is 0 until the state machine assigns offsets.</param>
 internal sealed record AppendRecord(
     int Number, KeyName Id, long KnownHighest, long LastSequenceNr, int Events, KeyName[] Tags, ReadOnlyMemory<byte> Value)
 {
-    /// <summary>The record, the head, the entry in the index of all events, and the entry in the list of ids.</summary>
+    /// <summary>
+    /// The most keys that a record without tags writes: the events, the head, the entry in the all-events index, and the entry in the list
+    /// of persistence IDs.
+    /// </summary>
     public const int UntaggedKeys = 4;
 
-    /// <summary>Whether the writer has found <see cref="KnownHighest"/> to be the head in the earlier clusters of the slice.</summary>
+    /// <summary>
+    /// Whether the writer has verified that <see cref="KnownHighest"/> is the head in the clusters that previously owned this persistence
+    /// ID.
+    /// </summary>
     public bool Continues { get; init; }
 
-    /// <summary>The new <see cref="IdRecord.Writer"/>. Zero in an append that names no writers.</summary>
+    /// <summary>
+    /// The fingerprint of the writing actor incarnation, which becomes <see cref="IdRecord.Writer"/>. Zero if the batch carries no
+    /// fingerprints.
+    /// </summary>
     public int Writer { get; init; }
 
-    /// <summary>The record is refused if the id has another writer than this one. Null accepts any.</summary>
+    /// <summary>
+    /// The fingerprint that the writer expects on the last stored event. A different one rejects the record, and null accepts any.
+    /// </summary>
     public int? KnownWriter { get; init; }
 
     /// <summary>The value without its format and its epoch, which take one byte each.</summary>
     public ReadOnlyMemory<byte> AfterEpoch => Value[2..];
 }
 
-/// <summary>The answer for one record of an append.</summary>
+/// <summary>The result for one record of an append.</summary>
 internal enum AppendResult : byte
 {
     Stored = 0,
 
-    /// <summary>The writer does not know the head.</summary>
+    /// <summary>The stored head or its writer is not what the writer expected.</summary>
     Conflict = 1,
 
-    /// <summary>This cluster's map gives the slice to another one.</summary>
+    /// <summary>The slice (the group of persistence IDs) that contains this ID belongs to another cluster.</summary>
     OtherCluster = 2,
 
-    /// <summary>The id may have a head in an earlier cluster. See <see cref="AppendRecord.Continues"/>.</summary>
+    /// <summary>The persistence ID may have events in a cluster that owned it earlier. See <see cref="AppendRecord.Continues"/>.</summary>
     EarlierHead = 3,
 }
 
-/// <summary>Whether an append writes a <see cref="SharedEntry"/>. The numbers are stored in the log.</summary>
+/// <summary>
+/// Whether an append packs several index entries into one key (a <see cref="SharedEntry"/>). The numbers are stored in the log.
+/// </summary>
 internal enum Sharing
 {
-    /// <summary>Only if no transaction has ever written to the journal. Otherwise an earlier release may be reading it.</summary>
+    /// <summary>
+    /// Pack entries only if no transaction has ever written to the journal, because otherwise an older release may be reading it.
+    /// </summary>
     Auto = 0,
     On = 1,
     Off = 2,
 }
 
-/// <summary><see cref="CommandKind.Append"/> (docs/internals/formats.md, "Events").</summary>
-/// <param name="ClusterId">The cluster of the leader that has added the command to the log.</param>
+/// <summary>
+/// The request of <see cref="CommandKind.Append"/>, which stores a batch of Akka.Persistence events in one revision. The journal client
+/// encodes it, the leader stamps it with its cluster ID and time, and <see cref="AppendRun"/> applies it.
+/// </summary>
+/// <param name="ClusterId">The Raft cluster ID of the leader that appended the command to the log.</param>
 /// <param name="Time">That leader's clock, in microseconds since 2020.</param>
-/// <param name="Keys">The journal.</param>
+/// <param name="Keys">The key layout of the journal.</param>
 /// <param name="Records">The records, in the order of their offsets.</param>
 internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Keys, AppendRecord[] Records)
 {
@@ -68,29 +92,35 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     public const int MaxKeys = 4096;
     public const int MaxEvents = 1 << 20;
 
-    /// <summary>In the year 2091. A clock that is far ahead still leaves half of all offsets.</summary>
+    /// <summary>A time in the year 2091. Clamping to it leaves half of all offsets unused even if a clock is far ahead.</summary>
     private const long MaxTime = 1L << 51;
 
-    /// <summary>Added to the number of the <see cref="Sharing"/>.</summary>
+    /// <summary>The flags share one number with the <see cref="Sharing"/> value, which occupies the two lowest bits.</summary>
     private const int StrictFlag = 4;
 
-    /// <summary>Only a strict append can have this flag.</summary>
+    /// <summary>Indicates that a <see cref="ShareId"/> follows. Valid only together with <see cref="StrictFlag"/>.</summary>
     private const int ShareFlag = 8;
 
-    /// <summary>Only a strict append can have this flag.</summary>
+    /// <summary>Indicates <see cref="NamesWriters"/>. Valid only together with <see cref="StrictFlag"/>.</summary>
     private const int WritersFlag = 16;
 
     private static readonly DateTimeOffset s_origin = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     public Sharing Sharing { get; init; }
 
-    /// <summary>Whether a record is also refused if its writer is ahead of the head. It would leave a hole, as after a restore.</summary>
+    /// <summary>
+    /// Whether a record is also rejected if its writer is ahead of the stored head, as after a restore, because it would leave a gap in the
+    /// sequence numbers.
+    /// </summary>
     public bool IsStrict { get; init; }
 
-    /// <summary>The <see cref="JournalCluster.Id"/> that the writer expects here. Null if it knows no map.</summary>
+    /// <summary>
+    /// For a journal on several clusters, the <see cref="JournalCluster.Id"/> that the writer expects this cluster to have. Null if the
+    /// writer has no <see cref="JournalMap"/>.
+    /// </summary>
     public long? ShareId { get; init; }
 
-    /// <summary>Whether each record ends with the fields of <see cref="WriteWriters"/>.</summary>
+    /// <summary>Whether each record ends with the writer fingerprints that <see cref="WriteWriters"/> encodes.</summary>
     public bool NamesWriters { get; init; }
 
     public int KeyCount => Records.Sum(record => AppendRecord.UntaggedKeys + record.Tags.Length);
@@ -131,13 +161,16 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     }
 
     /// <summary>
-    /// Returns a request as a feature level sees it. An older leader puts an append with a new flag into the log, and refuses it as
-    /// malformed when it applies it. Its newer followers must do exactly the same.
+    /// Returns the request, or an empty (malformed) one if it uses flags above the cluster's feature level. An older leader appends such a
+    /// request and rejects it as malformed when applying it, and newer followers must do exactly the same.
     /// </summary>
     public static ReadOnlyMemory<byte> AtLevel(int level, CommandKind kind, ReadOnlyMemory<byte> request) =>
         kind == CommandKind.Append && GetLevel(request.Span) > Math.Max(level, FeatureLevel.Appends) ? default : request;
 
-    /// <summary>In a request with a <see cref="ShareId"/>, the number for <see cref="AppendRecord.Continues"/> must follow.</summary>
+    /// <summary>
+    /// Adds a record to a request. If the request has a <see cref="ShareId"/>, the caller must then write
+    /// <see cref="AppendRecord.Continues"/> as a number.
+    /// </summary>
     public static void Write(
         PackedWriter request, KeyName id, long knownHighest, long last, IReadOnlyCollection<string> tags, ReadOnlySpan<byte> value)
     {
@@ -146,7 +179,10 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         request.Bytes(value);
     }
 
-    /// <summary>Ends a record. Usually a writer follows itself, and its mark is sent once.</summary>
+    /// <summary>
+    /// Ends a record with the fingerprints of its writer and of the expected previous writer. They are usually equal, and are then sent
+    /// only once.
+    /// </summary>
     public static void WriteWriters(PackedWriter request, int writer, int? knownWriter)
     {
         var known = knownWriter is null ? KnownWriter.Any : knownWriter == writer ? KnownWriter.Same : KnownWriter.Other;
@@ -154,7 +190,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         if (known == KnownWriter.Other) request.Mark(knownWriter!.Value);
     }
 
-    /// <summary>Returns a copy of a command with the leader's cluster and time.</summary>
+    /// <summary>Returns a copy of a command with the leader's cluster ID and time filled in.</summary>
     public static ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command, ulong clusterId, DateTimeOffset now)
     {
         if (!Command.TryDecode(command, out _, out var request) || request.Length <= 2 * sizeof(long)) return command;
@@ -231,7 +267,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         _ => throw reader.Damaged(),
     };
 
-    /// <summary>Also checks that the record has epoch 0, and at least one event.</summary>
+    /// <summary>Returns the number of events in an encoded record. Throws unless the record has epoch 0 and at least one event.</summary>
     private static int CountEvents(ReadOnlySpan<byte> record)
     {
         var reader = new PackedReader(default, record);
@@ -241,7 +277,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         return record[1] == 0 && events > 0 ? events : throw reader.Damaged();
     }
 
-    /// <summary>The numbers are stored in the log.</summary>
+    /// <summary>How the expected previous writer is encoded. The numbers are stored in the log.</summary>
     private enum KnownWriter
     {
         Any = 0,

@@ -8,21 +8,37 @@ using ActorQuorum.StateMachine.Transactions;
 namespace ActorQuorum.StateMachine.Appends;
 
 /// <summary>
-/// Applies an <see cref="AppendBatch"/> in one revision. A record whose writer does not know the head of its id is refused alone. The
-/// answer has an <see cref="AppendResult"/> for each record. Unless index entries are shared, the keys are those that a transaction of
-/// an earlier release writes, so all releases can use one journal.
+/// Applies an <see cref="AppendBatch"/> of Akka.Persistence events to the key index, in one revision. The response has one
+/// <see cref="AppendResult"/> for each record.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Compare each record with the head (the highest stored sequence number) of its persistence ID. A conflict rejects only that ID's
+/// records.</item>
+/// <item>Assign offsets. They normally follow the leader's clock and contain an era marker that identifies the issuing cluster (see
+/// <see cref="IssuedOffsets"/>). If an older release has recently written with plain transactions, they are unmarked and derived from the
+/// revision (see <see cref="Epoch"/>).</item>
+/// <item>Write the all-events index, the events, the heads, the new persistence IDs and the tag indexes.</item>
+/// </list>
+/// Unless index entries are packed into a <see cref="SharedEntry"/>, the keys equal those that an older release's transaction writes, so
+/// all releases can use one journal.
+/// </remarks>
 /// <param name="index">The index.</param>
 /// <param name="batch">The records.</param>
 /// <param name="revision">The new revision.</param>
-/// <param name="share">This cluster's share, or null for a journal on one cluster.</param>
-/// <param name="hasRecords">Whether the feature level lets a head be a whole <see cref="IdRecord"/>.</param>
+/// <param name="share">This cluster's slice assignment, or null for a journal on one cluster.</param>
+/// <param name="hasRecords">Whether the feature level allows a head key to hold a whole <see cref="IdRecord"/>.</param>
 internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revision, JournalShare? share, bool hasRecords)
 {
-    /// <summary>A record takes at least this many offsets. That limits the entries that a reader must sort for one epoch.</summary>
+    /// <summary>
+    /// Each record consumes at least this many offsets, which limits the number of entries that a reader must sort for one epoch.
+    /// </summary>
     private const int MinOffsetsPerRecord = 16;
 
-    /// <summary>How long appends number events as transactions do. Each change between the two ways uses up an epoch.</summary>
+    /// <summary>
+    /// For this long after a transaction has written events, appends use unmarked offsets too, because each switch between the two schemes
+    /// uses up an epoch.
+    /// </summary>
     private const long MixedMicroseconds = 60_000_000;
 
     private readonly PersistenceKeys _keys = batch.Keys;
@@ -30,13 +46,15 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
     private readonly byte[] _key = new byte[PersistenceKeys.MaxKeyBytes];
     private readonly byte[] _refused = new byte[batch.Records.Length];
 
-    /// <summary>The records that are stored, in key order.</summary>
+    /// <summary>The accepted records, in key order.</summary>
     private readonly List<AppendRecord> _accepted = new(batch.Records.Length);
 
     private readonly List<AppendRecord> _lastOfEachId = new(batch.Records.Length);
     private readonly List<AppendRecord> _withNewIds = [];
 
-    /// <summary>The fields of an id's record that an append keeps, by the id's place in <see cref="_lastOfEachId"/>.</summary>
+    /// <summary>
+    /// The encoded <see cref="IdRecord"/> fields that an append must preserve, by position in <see cref="_lastOfEachId"/>.
+    /// </summary>
     private Dictionary<int, ReadOnlyMemory<byte>>? _keptFields;
 
     /// <summary>For each record, the distance of its last event from the first offset.</summary>
@@ -72,7 +90,7 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
             var isFirst = i == 0 || CompareIds(sorted[i - 1], record) != 0;
             if (isFirst) head = ReadHead(record.Id);
 
-            // The later records of an id build on a refused one.
+            // Once a record is rejected, so are the later records of the same persistence ID, because they build on it.
             if (isFirst || result == AppendResult.Stored) result = Judge(record, head);
             _refused[record.Number] = (byte)result;
             if (result != AppendResult.Stored) continue;
@@ -104,7 +122,10 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
         return isBehind || leavesHole || hasOtherWriter ? AppendResult.Conflict : AppendResult.Stored;
     }
 
-    /// <summary>A head that is damaged, or is being erased, refuses only its own id.</summary>
+    /// <summary>
+    /// Returns null for a new persistence ID. A head that is corrupt or being erased is returned as <see cref="StoredHead.Closed"/>, which
+    /// rejects only that ID.
+    /// </summary>
     private StoredHead? ReadHead(KeyName id)
     {
         if (Find(_keys.Write(_key, 'h', id.Span)) is not { } head) return null;
@@ -118,7 +139,10 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
             : new(sequenceNr, Writer: 0, Rest: default);
     }
 
-    /// <summary>Everything that can find a damaged value comes before the first put, because a refusal must change nothing.</summary>
+    /// <summary>
+    /// Writes the accepted records. All reads that can encounter corruption precede the first put, because a rejected command must change
+    /// nothing.
+    /// </summary>
     private void Store()
     {
         var lastPosition = AssignPositions(out var count);
@@ -129,8 +153,11 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
         if (issued.Last < 0 || Math.Max(epoch.Number, Epoch.GetNumber(issued.Last)) > int.MaxValue - 3)
             throw new InvalidDataException("The journal's offsets are used up or damaged: copy it to another key prefix.");
 
+        // A new era begins if another Raft cluster issued the last offsets, or if no era has a marker yet.
         var isNewEra = issued.ClusterId != batch.ClusterId || issued.Eras is not [.., { Mark: > Epoch.Revisions }];
         var mixedAt = issued.MixedAt ?? batch.Time;
+
+        // "Mixed" means that an older release has recently written events with plain transactions.
         var isMixed = !isNewEra && mixedAt > 0 && Math.Abs(batch.Time - mixedAt) < MixedMicroseconds;
         var first = isMixed ? ChooseUnmarked(epoch) : ChooseMarked(issued, isNewEra, count);
         var shares = batch.Sharing == Sharing.On || (batch.Sharing == Sharing.Auto && !issued.Eras.Any(era => era.HasUnmarked));
@@ -170,7 +197,10 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
     private long ChooseUnmarked(Epoch epoch) =>
         revision < epoch.End ? Epoch.ToOffset(epoch.Number, revision - epoch.Start, 0) : Epoch.GetOffsetBefore(epoch.Number + 1);
 
-    /// <summary>The epoch and the position follow the leader's clock, but never go back. A batch stays within one epoch.</summary>
+    /// <summary>
+    /// Returns a first offset that contains the era marker. Its epoch and position follow the leader's clock but never decrease, and the
+    /// whole batch stays within one epoch.
+    /// </summary>
     private long ChooseMarked(IssuedOffsets issued, bool isNewEra, int count)
     {
         var last = ((long)Epoch.GetNumber(issued.Last) << Epoch.PositionBits) | (issued.Last & Epoch.PositionMask);
@@ -211,7 +241,7 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
             if (shares && records.Count > 1)
                 return (SharedEntry.GetKey(prefix, epoch, revision, last.Id, last.LastSequenceNr), SharedEntry.Encode(group, _value));
 
-            // With the revision as the epoch's start, a reader takes the lower half of the offset from the position alone.
+            // Store the revision as the epoch's start, so that a reader derives the lower 32 bits of the offset from the position alone.
             Invariant.Check(group.Length == 1, "a key that is not shared has one entry");
             var key = _keys.WriteIndexKey(_key, tag, epoch, last.Id, last.LastSequenceNr);
             var value = _value.Reset().Number(revision).Number((uint)last.LastOffset).Written;
@@ -222,7 +252,7 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
     /// <summary>The puts are in key order, so the history need not sort them.</summary>
     private void PutRecords(int epoch)
     {
-        // The arrays are allocated side by side, so that the collector moves them as one block.
+        // Allocate the arrays consecutively, so that the garbage collector moves them as one block.
         var keys = _accepted.ConvertAll(record => _keys.Write(_key, 'e', record.Id.Span, record.LastSequenceNr).ToArray());
         var start = _value.Reset().Number(epoch).Written;
         var startBytes = start.Length;

@@ -7,20 +7,27 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>The entry of a record in one index. Without a tag, it stands for the entry among all events, and for the record.</summary>
-/// <param name="Tag">The tag, or the default name.</param>
-/// <param name="Epoch">The record's epoch.</param>
-/// <param name="Revision">The revision that has created the record.</param>
-/// <param name="LastSequenceNr">The number in the record's key.</param>
+/// <summary>
+/// Identifies an entry to delete from one of the journal's indexes. An entry without a tag is in the all-events index, and deleting it
+/// deletes the event record too.
+/// </summary>
+/// <param name="Tag">The tag, or the default value for the all-events index.</param>
+/// <param name="Epoch">The <see cref="Appends.Epoch"/> number in the index key.</param>
+/// <param name="Revision">The revision that created the event record.</param>
+/// <param name="LastSequenceNr">The sequence number of the record's last event, which is part of its key.</param>
 internal readonly record struct DeletedEntry(KeyName Tag, int Epoch, long Revision, long LastSequenceNr);
 
 /// <summary>
-/// <see cref="CommandKind.DeleteEvents"/>: deletes records of one persistence id with their index entries, in one revision. With
-/// transactions, the ids in a <see cref="SharedEntry"/> would compete for it. What is missing already is skipped.
+/// The request of <see cref="CommandKind.DeleteEvents"/>, which deletes event records of one persistence ID together with their index
+/// entries, in one revision. Keys that are already missing are skipped.
 /// </summary>
+/// <remarks>
+/// This is a dedicated command because one index key can hold entries of several persistence IDs (a <see cref="SharedEntry"/>), so their
+/// transactions would conflict on it. Such a key is rewritten with its remaining entries.
+/// </remarks>
 internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<DeletedEntry> Entries)
 {
-    /// <summary>No append writes a longer shared value.</summary>
+    /// <summary>An upper bound for the value of a <see cref="SharedEntry"/> that an append writes.</summary>
     private const int MaxSharedBytes = 2048;
 
     /// <summary>Returns null if the request is malformed, or exceeds a limit.</summary>
@@ -55,7 +62,7 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
         [.. Keys.WriteIndexKey(stackalloc byte[PersistenceKeys.MaxKeyBytes], entry.Tag, entry.Epoch, Id, entry.LastSequenceNr)];
 
     /// <summary>Returns the offset of the record's last event, or null if the index lacks the entry.</summary>
-    /// <exception cref="InvalidDataException">The entry is damaged.</exception>
+    /// <exception cref="InvalidDataException">The entry is corrupt.</exception>
     public long? FindOffset(IKeyIndex index, DeletedEntry entry)
     {
         var stored = index.TryFind(GetKey(entry), out var own) ? own.Newest : FindShared(index, entry);
@@ -69,10 +76,10 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
     /// <param name="index">The index.</param>
     /// <param name="revision">The new revision.</param>
     /// <param name="canErase">
-    /// Whether ids can be erased. A shared key must then lose the name of a deleted entry. And an id can begin again, so only the revision
-    /// tells its old records from its new ones.
+    /// Whether persistence IDs can be erased. If so, a shared key that is named after a deleted entry must be renamed, and records are also
+    /// matched by revision, because an erased ID can be reused.
     /// </param>
-    /// <exception cref="InvalidDataException">A stored value is damaged. All are read before the first change.</exception>
+    /// <exception cref="InvalidDataException">A stored value is corrupt. The index is then unchanged.</exception>
     public WriteOutcome Apply(IKeyIndex index, long revision, bool canErase)
     {
         OrderedDictionary<KeyVersion, List<IndexEntry>> changes = new(KeyVersion.Identity);

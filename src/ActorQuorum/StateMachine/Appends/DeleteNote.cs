@@ -6,13 +6,17 @@ using ActorQuorum.StateMachine.Transactions;
 namespace ActorQuorum.StateMachine.Appends;
 
 /// <summary>
-/// <see cref="CommandKind.NoteDelete"/>: records that a delete relies on the state of another cluster (docs/internals/journal-clusters.md,
-/// "Restores"). A put could do the same, but a full store would refuse it. The answer is the new revision.
+/// The request of <see cref="CommandKind.NoteDelete"/>, which stores a marker for a delete that spans two clusters of a journal. The
+/// response is the new revision.
 /// </summary>
-/// <param name="Keys">The journal.</param>
-/// <param name="Id">The persistence id.</param>
-/// <param name="Cluster">The number of the cluster that had the id's slice.</param>
-/// <param name="Revision">The revision of the note in that cluster. Zero in that note itself.</param>
+/// <remarks>
+/// An actor can save a snapshot in its current cluster and then delete its events in an earlier one. Both clusters get a marker, so that a
+/// recovery can detect that a restore has lost the snapshot. A plain put is not used, because a full store would reject it.
+/// </remarks>
+/// <param name="Keys">The key layout of the journal.</param>
+/// <param name="Id">The persistence ID.</param>
+/// <param name="Cluster">The number of the cluster that owned the persistence ID at the time of the delete.</param>
+/// <param name="Revision">The revision of the marker in that cluster, or zero if this is that cluster's own marker.</param>
 internal sealed record DeleteNote(PersistenceKeys Keys, KeyName Id, long Cluster, long Revision)
 {
     /// <summary>Returns null if the request is malformed.</summary>

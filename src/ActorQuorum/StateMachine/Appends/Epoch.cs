@@ -3,12 +3,16 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>A run of consecutive journal transactions. Epochs order the indexes without a counter that all writers compete for.</summary>
+/// <summary>
+/// A group of consecutive writes to the Akka.Persistence journal. Epochs give events a global order, and thus offsets, without a counter on
+/// which all writers would conflict. This type also defines the layout of an offset.
+/// </summary>
 /// <remarks>
-/// The revision of a transaction gives the order, but a writer cannot put it into a key. So index keys begin with the epoch's number,
-/// and readers sort each epoch by revision. A transaction commits only if its epoch is current, and if the previous one committed less
-/// than <see cref="Revisions"/> after the epoch's start. This limits an epoch's size, and lets an offset fit into 63 bits.
-/// An <see cref="AppendRun"/> writes the same entries, but chooses their offsets itself.
+/// An offset consists of the epoch number (31 bits), the revision relative to the epoch's start (11 bits) and the event's position in its
+/// write (<see cref="PositionBits"/> bits). A writer cannot know its transaction's revision in advance, so index keys begin with the epoch
+/// number, and readers sort each epoch by revision. A transaction commits only if its epoch is current and the previous transaction
+/// committed less than <see cref="Revisions"/> after the epoch's start, which limits an epoch's size. An <see cref="AppendRun"/> writes the
+/// same entries, but chooses the offsets itself and can put an era marker (see <see cref="IssuedOffsets"/>) into the middle bits.
 /// </remarks>
 /// <param name="Number">The version of the epoch key.</param>
 /// <param name="Start">The revision at which the epoch key was written.</param>
@@ -30,7 +34,9 @@ internal sealed record Epoch(int Number, long Start)
 
     public static int GetNumber(long offset) => (int)(offset >> NumberShift);
 
-    /// <summary>Returns the middle bits: up to <see cref="Revisions"/> for a transaction, and the mark of an era above that.</summary>
+    /// <summary>
+    /// Returns the middle bits of an offset: a relative revision up to <see cref="Revisions"/>, or an era marker above that.
+    /// </summary>
     public static int GetMark(long offset) => (int)((uint)offset >> PositionBits);
 
     public static long ToOffset(int number, long mark, long position) => GetOffsetBefore(number) | (mark << PositionBits) | position;

@@ -3,14 +3,20 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>The highest sequence number of a persistence id. It is the first field of the <see cref="IdRecord"/>.</summary>
+/// <summary>
+/// Encodes and decodes the head of a persistence ID in the Akka.Persistence journal, which is its highest sequence number. The head is the
+/// first field of the <see cref="IdRecord"/>.
+/// </summary>
 internal static class Head
 {
     public static ByteString Encode(long sequenceNr) => new PackedWriter(1 + sizeof(long)).FixedNumber(sequenceNr).ToValue();
 
     public static long Decode(KeyValue? entry) => IdRecord.Decode(entry).Head;
 
-    /// <summary>Returns the head that an id had in earlier clusters, from its entry in the list of ids. Zero if it began here.</summary>
+    /// <summary>
+    /// Returns the head that a persistence ID had when it moved here from another cluster, given its entry in the list of persistence IDs.
+    /// Zero if the ID was created in this cluster.
+    /// </summary>
     public static long DecodeEarlier(KeyValue? listed) => listed is null ? 0 : DecodeEarlier(listed.Key.Span, listed.Value.Span);
 
     /// <inheritdoc cref="DecodeEarlier(KeyValue)"/>

@@ -2,44 +2,58 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>The events that an id has in an earlier cluster, and that cluster's record when it sealed the slice.</summary>
-/// <param name="Cluster">The cluster's number, or one of the constants.</param>
-/// <param name="Head">The last event there.</param>
+/// <summary>
+/// Locates the events that a persistence ID has in a cluster that owned it earlier, and remembers that cluster's <see cref="IdRecord"/> at
+/// the time of the move.
+/// </summary>
+/// <param name="Cluster">The cluster's number, <see cref="Nowhere"/> or <see cref="Anywhere"/>.</param>
+/// <param name="Head">The highest sequence number in that cluster.</param>
 /// <param name="Writer">The <see cref="IdRecord.Writer"/> there, or zero.</param>
 /// <param name="CreatedAt">The <see cref="IdRecord.CreatedAt"/> there, or zero.</param>
 internal sealed record EarlierEvents(int Cluster, long Head, int Writer = 0, long CreatedAt = 0)
 {
-    /// <summary>The events are deleted, so no cluster needs to be asked.</summary>
+    /// <summary>The earlier events are deleted, so no other cluster needs to be queried.</summary>
     public const int Nowhere = -1;
 
-    /// <summary>The id was continued without a record. The next cluster of the chain that has a head is meant.</summary>
+    /// <summary>
+    /// Writes continued here before the record was copied. The events are in the most recent former owner that has a head for the
+    /// persistence ID.
+    /// </summary>
     public const int Anywhere = -2;
 
-    /// <summary>Whether the earlier cluster still has the same events. A restore can bring back others.</summary>
+    /// <summary>
+    /// Whether the earlier cluster's current record still describes these events. A restore can replace them with others.
+    /// </summary>
     public bool AreIn(IdRecord record) => !record.IsErasing && record.Head == Head
         && (CreatedAt == 0 || CreatedAt == record.CreatedAt) && (Writer == 0 || record.Writer == 0 || Writer == record.Writer);
 }
 
 /// <summary>
-/// A cluster's record of a persistence id (docs/internals/journal-clusters.md, "The record of an id"). It is the value of the id's
-/// head. Earlier releases write only the first field, and read no further.
+/// The metadata that the Akka.Persistence journal stores for each persistence ID: its highest sequence number, how far it is deleted, and
+/// which other clusters hold its data. A recovery uses it to detect missing or replaced events.
 /// </summary>
+/// <remarks>It is the value of the ID's head key. Older releases write and read only the first field.</remarks>
 /// <param name="Head">The highest sequence number, or zero.</param>
-/// <param name="Writer">The mark of that event's writer, or zero if that is not known.</param>
+/// <param name="Writer">
+/// The fingerprint (a short hash) of the actor incarnation that wrote the last event, or zero if it is unknown.
+/// </param>
 internal sealed record IdRecord(long Head, int Writer)
 {
     public const int HeadEnd = 1 + sizeof(long);
     public const int WriterEnd = HeadEnd + sizeof(int);
     public const int MaxBytes = 128;
 
-    /// <summary>Earlier releases refuse a head of this format. So they fail too, and recover no part of the events.</summary>
+    /// <summary>
+    /// The format byte while the ID is being erased. Older releases reject it, so they too fail instead of recovering only some of the
+    /// events.
+    /// </summary>
     public const byte ErasingFormat = 2;
 
     private const int SnapshotBeside = 2;
 
     public static IdRecord None { get; } = new(Head: 0, Writer: 0);
 
-    /// <summary>The revision that has created the key, or zero if there is none. It is not part of the value.</summary>
+    /// <summary>The revision that created the key, or zero if the key does not exist. It is not part of the encoded value.</summary>
     public long CreatedAt { get; init; }
 
     public bool IsErasing { get; init; }
@@ -47,29 +61,33 @@ internal sealed record IdRecord(long Head, int Writer)
     /// <summary>The events up to this number count as deleted, even while their keys exist.</summary>
     public long DeletedTo { get; init; }
 
-    /// <summary>The mark of the last deleted event, or zero.</summary>
+    /// <summary>The writer fingerprint of the last deleted event, or zero.</summary>
     public int DeletedWriter { get; init; }
 
-    /// <summary>Whether a snapshot has replaced the deleted events. Without it, the other events give a wrong state.</summary>
+    /// <summary>
+    /// Whether a snapshot has replaced the deleted events, so that a recovery without that snapshot would produce a wrong state.
+    /// </summary>
     public bool NeedsSnapshot { get; init; }
 
-    /// <summary>Whether that snapshot is in the same cluster and journal. Then only a delete removes it, and no restore.</summary>
+    /// <summary>
+    /// Whether that snapshot is in the same cluster and journal as this record, in which case a restore cannot lose the snapshot alone.
+    /// </summary>
     public bool IsSnapshotBeside { get; init; }
 
     /// <summary>An import is unfinished while the head is below this number.</summary>
     public long ImportedTo { get; init; }
 
-    /// <summary>A bit for each earlier cluster that has snapshots of the id.</summary>
+    /// <summary>A bit mask of the earlier clusters that have snapshots of the persistence ID.</summary>
     public long SnapshotClusters { get; init; }
 
     public EarlierEvents? Earlier { get; init; }
 
     private bool HasOnlyHead => DeletedTo == 0 && ImportedTo == 0 && SnapshotClusters == 0 && Earlier is null;
 
-    /// <exception cref="InvalidDataException">The value is damaged.</exception>
+    /// <exception cref="InvalidDataException">The value is corrupt.</exception>
     public static IdRecord Decode(KeyValue? entry) => entry is null ? None : Decode(entry.Key.Span, entry.Value.Span, entry.CreateRevision);
 
-    /// <exception cref="InvalidDataException">The value is damaged.</exception>
+    /// <exception cref="InvalidDataException">The value is corrupt.</exception>
     public static IdRecord Decode(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long createdAt)
     {
         var isErasing = value is [ErasingFormat, ..] && value.Length == HeadEnd;
@@ -90,7 +108,10 @@ internal sealed record IdRecord(long Head, int Writer)
         return record with { Earlier = new((int)cluster, reader.Number(), reader.Mark(), reader.Number()) };
     }
 
-    /// <summary>Returns the record after a delete. A delete of fewer events changes nothing.</summary>
+    /// <summary>
+    /// Returns the record after deleting the events up to sequence number <paramref name="to"/>. A number below <see cref="DeletedTo"/>
+    /// changes nothing.
+    /// </summary>
     public IdRecord Delete(long to, int writer, bool needsSnapshot, bool isBeside = false)
     {
         var changed = this with { NeedsSnapshot = needsSnapshot, IsSnapshotBeside = needsSnapshot && isBeside };

@@ -3,11 +3,13 @@ using ActorQuorum.Core;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>The offsets that one cluster has issued.</summary>
-/// <param name="Mark">The <see cref="Epoch.GetMark"/> of its appends. Zero for the time before the first append.</param>
+/// <summary>An era: the range of journal offsets that one Raft cluster has issued.</summary>
+/// <param name="Mark">
+/// The era marker in the offsets of its appends (see <see cref="Epoch.GetMark"/>). Zero for the time before the first append.
+/// </param>
 /// <param name="First">The first offset.</param>
 /// <param name="Last">The last offset.</param>
-/// <param name="HasUnmarked">Whether transactions have written events too.</param>
+/// <param name="HasUnmarked">Whether plain transactions, whose offsets have no marker, have written events too.</param>
 internal readonly record struct OffsetEra(int Mark, long First, long Last, bool HasUnmarked)
 {
     public bool MayHaveIssued(long offset)
@@ -19,9 +21,13 @@ internal readonly record struct OffsetEra(int Mark, long First, long Last, bool 
 }
 
 /// <summary>
-/// Tells a journal's own offsets from all others (docs/internals/formats.md, "Offsets"). Each cluster that takes over the journal begins
-/// an era with a new mark. So an offset from a lost part of the history is never issued again, and is recognized.
+/// Records which offsets an Akka.Persistence journal has issued, so that a query can detect an offset from another journal or from history
+/// that a restore has lost.
 /// </summary>
+/// <remarks>
+/// Each Raft cluster that takes over the journal, for example after a restore, begins a new era and embeds a new marker in its offsets. A
+/// lost offset is therefore never issued again.
+/// </remarks>
 /// <param name="ClusterId">The cluster of the last era.</param>
 /// <param name="Eras">The eras, oldest first.</param>
 internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> Eras)
@@ -31,11 +37,14 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
 
     public long Last => Eras is [.., var era] ? era.Last : 0;
 
-    /// <summary>When an append last followed a transaction, or zero. Null if the last write is a transaction.</summary>
+    /// <summary>The leader's time when an append last followed a transaction, or zero. Null if the last write was a transaction.</summary>
     public long? MixedAt { get; private init; } = 0;
 
-    /// <summary>Decodes the values of the two keys, which are empty if they are missing.</summary>
-    /// <exception cref="InvalidDataException">A value is damaged.</exception>
+    /// <summary>
+    /// Decodes the values of <see cref="PersistenceKeys.Eras"/> and <see cref="PersistenceKeys.LastWrite"/>. Pass an empty value for a
+    /// missing key.
+    /// </summary>
+    /// <exception cref="InvalidDataException">A value is corrupt.</exception>
     public static IssuedOffsets Decode(
         PersistenceKeys keys, ReadOnlySpan<byte> erasValue, ReadOnlySpan<byte> lastWrite, long lastRevision, Epoch epoch)
     {
@@ -60,10 +69,12 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
 
     public bool Contains(long offset) => offset == 0 || Eras.Any(era => era.MayHaveIssued(offset) && offset <= era.Last);
 
-    /// <summary>For an offset beyond the end of its era, returns that end. Otherwise zero.</summary>
+    /// <summary>Returns the last offset of the era that <paramref name="offset"/> belongs to, or zero if there is no such era.</summary>
     public long FindEndBefore(long offset) => Eras.LastOrDefault(era => era.MayHaveIssued(offset)).Last;
 
-    /// <summary>Returns a mark that no era has. The seed keeps it apart from other journals, and from other restores.</summary>
+    /// <summary>
+    /// Returns a marker that no era uses. The seed makes it unlikely that another journal or another restore picks the same one.
+    /// </summary>
     public int ChooseMark(ulong seed)
     {
         Invariant.Check(Eras.Length < Marks, $"{Eras.Length} eras must leave a mark unused");
@@ -75,7 +86,7 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
     public IssuedOffsets Begin(long clusterId, long first) =>
         new(clusterId, [.. Eras.TakeLast(MaxEras - 1), new(Epoch.GetMark(first), first, first, HasUnmarked: false)]);
 
-    /// <summary>The end of the last era is left out, because each write changes it.</summary>
+    /// <summary>Encodes the eras without the last offset of the current one, which changes with every write.</summary>
     public byte[] EncodeEras()
     {
         var writer = new PackedWriter().FixedNumber(ClusterId);

@@ -3,23 +3,30 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Appends;
 
+/// <summary>One of the clusters of a journal.</summary>
 /// <param name="Id">A random number. A restored cluster keeps it.</param>
-/// <param name="Name">The name in setups and in errors.</param>
-/// <param name="Endpoints">The client addresses, separated by commas. Empty if programs must name the cluster in their setup.</param>
+/// <param name="Name">The name used in configuration and in error messages.</param>
+/// <param name="Endpoints">The client addresses, separated by commas. Empty if applications must configure them.</param>
 internal sealed record JournalCluster(long Id, string Name, string Endpoints);
 
-/// <summary>Slices that one cluster hands over to a newer one. Their earlier events stay where they are.</summary>
+/// <summary>A transfer of slices from one cluster to a newer one. Their existing events are not moved.</summary>
 /// <param name="From">The number of the cluster that seals the slices.</param>
 /// <param name="To">The number of the cluster that continues them.</param>
 /// <param name="Slices">The slices.</param>
-/// <param name="LeavesData">False if the sealing cluster had no keys of the journal. Nobody then needs to ask it for these slices.</param>
+/// <param name="LeavesData">
+/// False if the source had no keys of the journal, so that readers never need to query it for these slices.
+/// </param>
 internal sealed record SliceMove(int From, int To, ImmutableArray<int> Slices, bool LeavesData);
 
 /// <summary>
-/// Says which clusters have the events of each slice (docs/internals/journal-clusters.md). All slices begin in cluster 0. The moves are
-/// planned first, and then sealed in their order. Each step is a new version, and only one cluster can decide it: cluster 0 decides a
-/// plan, and the source of a move decides its seal. So equal versions have equal content, and any process may pass a version on.
+/// The shard map of an Akka.Persistence journal that spans several clusters. It records which clusters hold the events of each slice (one
+/// of 1,024 groups of persistence IDs). Every cluster stores a copy, and journal clients route by it.
 /// </summary>
+/// <remarks>
+/// All slices begin in cluster 0. Moves are first planned and then sealed in order: as in Delos, the source stops accepting writes for the
+/// slices, and the target continues them. Each step creates a new version that only one cluster can decide: cluster 0 decides a plan, and a
+/// move's source decides its seal. Equal versions therefore have equal content, and any process may copy a version to any cluster.
+/// </remarks>
 internal sealed class JournalMap
 {
     public const string FirstName = "first";
@@ -73,7 +80,9 @@ internal sealed class JournalMap
         return new(version, [.. clusters], [.. moves], sealedMoves);
     }
 
-    /// <summary>Returns the cluster that takes the slice's writes, and then those that can have earlier events, newest first.</summary>
+    /// <summary>
+    /// Returns the cluster that accepts the slice's writes, followed by those that can have earlier events, newest first.
+    /// </summary>
     public IReadOnlyList<int> GetChain(int slice) => _chains[slice];
 
     public int GetOwner(int slice) => _chains[slice][0];
@@ -88,7 +97,9 @@ internal sealed class JournalMap
 
     /// <summary>Plans the moves to a new cluster. All earlier moves must be sealed.</summary>
     /// <param name="added">The new cluster.</param>
-    /// <param name="relieved">The cluster that hands over all its slices. If null, the new one takes an even share from all.</param>
+    /// <param name="relieved">
+    /// The cluster that transfers all its slices. If null, slices are taken from all clusters to balance them.
+    /// </param>
     public JournalMap Plan(JournalCluster added, int? relieved)
     {
         var owned = Enumerable.Range(0, Clusters.Length).Select(cluster => GetSlicesOf(cluster).ToList()).ToList();
@@ -97,7 +108,7 @@ internal sealed class JournalMap
         var wanted = relieved is null ? Slices.Count / (kept.Count(count => count > 0) + 1) : 0;
         for (var taken = 0; taken < wanted; taken++) kept[kept.IndexOf(kept.Max())]--;
 
-        // Slices that have moved often stay, so that their ids depend on few clusters.
+        // Prefer to keep slices that have already moved often, so that each persistence ID depends on few clusters.
         var leaving = owned.Select((slices, from) => slices.OrderByDescending(slice => _chains[slice].Length).Skip(kept[from]).Order());
         var moves = leaving.Select((slices, from) => new SliceMove(from, Clusters.Length, [.. slices], LeavesData: true));
         return new(Version + 1, Clusters.Add(added), [.. Moves, .. moves.Where(move => !move.Slices.IsEmpty)], SealedMoves);
@@ -106,11 +117,14 @@ internal sealed class JournalMap
     public JournalMap SealNext(bool leavesData) =>
         new(Version + 1, Clusters, Moves.SetItem(SealedMoves, NextMove! with { LeavesData = leavesData }), SealedMoves + 1);
 
-    /// <summary>All moves must be sealed, because cluster 0 decides this version.</summary>
+    /// <summary>
+    /// Returns the next version, with new endpoints for a cluster. All moves must be sealed, because cluster 0 decides this version.
+    /// </summary>
     public JournalMap WithEndpoints(int cluster, string endpoints) =>
         new(Version + 1, Clusters.SetItem(cluster, Clusters[cluster] with { Endpoints = endpoints }), Moves, SealedMoves);
 
     /// <inheritdoc cref="WithEndpoints"/>
+    /// <summary>Returns the same map with a higher version. All moves must be sealed, because cluster 0 decides this version.</summary>
     public JournalMap SkipVersions(long count) => new(Version + count, Clusters, Moves, SealedMoves);
 
     /// <summary>Returns the map of another journal with the same slices.</summary>
@@ -130,7 +144,9 @@ internal sealed class JournalMap
         return writer.Number(SealedMoves).Written.ToArray();
     }
 
-    /// <summary>A slice moves only from its owner to a newer cluster. So a chain has each cluster at most once.</summary>
+    /// <summary>
+    /// Reads a move and checks that each slice goes from its owner to a newer cluster, so that no cluster owns a slice twice.
+    /// </summary>
     private static SliceMove ReadMove(ref PackedReader reader, int clusters, int[] owners)
     {
         var from = ReadBelow(ref reader, clusters);

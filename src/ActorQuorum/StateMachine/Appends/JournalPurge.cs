@@ -5,15 +5,19 @@ using ActorQuorum.StateMachine.Transactions;
 namespace ActorQuorum.StateMachine.Appends;
 
 /// <summary>
-/// <see cref="CommandKind.PurgeJournal"/>: asks the members to remove deleted events from their files (docs/internals/storage.md,
-/// "Purging"). The first command only makes a revision, and answers with it. The sender then repeats the command with that revision,
-/// until the answer names no member. So the state need not remember a purge.
+/// The request of <see cref="CommandKind.PurgeJournal"/>, which makes every member physically remove deleted journal events from its files.
 /// </summary>
-/// <param name="Keys">A journal that the sender may write.</param>
-/// <param name="Revision">All that was deleted before this revision must go. Zero in the first command.</param>
+/// <remarks>
+/// The first command only creates a revision and returns it. The sender then polls by resending the command with that revision, until the
+/// response lists no unfinished member. The replicated state therefore does not need to remember a purge.
+/// </remarks>
+/// <param name="Keys">A journal for which the sender has write permission.</param>
+/// <param name="Revision">Everything deleted before this revision must be removed. Zero in the first command.</param>
 internal sealed record JournalPurge(PersistenceKeys Keys, long Revision)
 {
-    /// <summary>The leader's list of the members that have not finished. It is the answer.</summary>
+    /// <summary>
+    /// The encoded names of the members that have not finished. The leader adds them to the command, and they become its response.
+    /// </summary>
     public ReadOnlyMemory<byte> Report { get; private init; }
 
     /// <summary>Returns null if the request is malformed.</summary>
@@ -51,7 +55,10 @@ internal sealed record JournalPurge(PersistenceKeys Keys, long Revision)
 
     public PackedWriter Encode() => new PackedWriter().Text(Keys.Prefix).Number(Revision);
 
-    /// <summary>A compaction keeps the tombstones of its own revision, so it needs a later one. A full store refuses a plain put.</summary>
+    /// <summary>
+    /// Creates a revision by writing a dummy key. A compaction keeps the tombstones of its own revision, so the purge needs a later one,
+    /// and a full store would reject a plain put.
+    /// </summary>
     public WriteOutcome Begin(IKeyIndex index, long revision)
     {
         index.Put(Keys.Key('z').Span, PackedWriter.Empty.Memory, revision);

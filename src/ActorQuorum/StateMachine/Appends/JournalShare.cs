@@ -4,21 +4,32 @@ using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>A cluster's own record of its part in a journal. Each append reads this value, so it is short.</summary>
+/// <summary>
+/// A cluster's share of a journal that spans several clusters: the slices (groups of persistence IDs) that the <see cref="JournalMap"/>
+/// assigns to it. It is stored separately from the map and kept short, because every append reads it.
+/// </summary>
 /// <param name="JournalId">The <see cref="JournalMap.JournalId"/>.</param>
 /// <param name="Id">This cluster's <see cref="JournalCluster.Id"/>.</param>
-/// <param name="RaftId">The id of the Raft cluster that may serve this share. A restore gives a cluster another id.</param>
+/// <param name="RaftId">
+/// The ID of the Raft cluster that may serve this share. A restore changes a cluster's ID, which is how it is detected.
+/// </param>
 /// <param name="Version">The version of the map that is stored next to this value.</param>
-/// <param name="Owned">A bit for each slice whose writes this cluster takes.</param>
-/// <param name="Inherited">A bit for each of those that can have earlier events in other clusters.</param>
+/// <param name="Owned">A bitmap of the slices for which this cluster accepts writes.</param>
+/// <param name="Inherited">A bitmap of the owned slices that can have earlier events in other clusters.</param>
 internal sealed record JournalShare(long JournalId, long Id, long RaftId, long Version, byte[] Owned, byte[] Inherited)
 {
     private const int SetBytes = Slices.Count / 8;
 
-    /// <summary>A bit for each slice whose records this cluster has all received. Null until the first <see cref="Settlement"/>.</summary>
+    /// <summary>
+    /// A bitmap of the settled slices, whose <see cref="IdRecord"/> values have all been copied to this cluster. Null until the first
+    /// <see cref="Settlement"/>.
+    /// </summary>
     public byte[]? Settled { get; init; }
 
-    /// <summary>Changes whenever the share does. A read can name it, and so needs no second read to check its cluster.</summary>
+    /// <summary>
+    /// A hash that changes whenever the share does. A client sends it with a read, so that no second read is needed to check that its
+    /// routing is current.
+    /// </summary>
     public long Token => ShareGuard.ToToken(Id, RaftId, Version, Settled?.Sum(bits => BitOperations.PopCount(bits)) ?? -1);
 
     public static JournalShare Create(JournalMap map, long id, long raftId)
@@ -34,11 +45,11 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
     }
 
     /// <summary>Returns null for a journal on one cluster.</summary>
-    /// <exception cref="InvalidDataException">The value is damaged.</exception>
+    /// <exception cref="InvalidDataException">The value is corrupt.</exception>
     public static JournalShare? Find(IKeyReader index, ReadOnlySpan<byte> key) =>
         index.TryFind(key, out var found) ? Decode(key, found.Newest.Value.Span) : null;
 
-    /// <exception cref="InvalidDataException">The value is damaged.</exception>
+    /// <exception cref="InvalidDataException">The value is corrupt.</exception>
     public static JournalShare Decode(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         var reader = new PackedReader(key, value);
@@ -53,7 +64,9 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
 
     public bool Inherits(int slice) => Contains(Inherited, slice);
 
-    /// <summary>Whether an id of the slice that has no record here has none in any earlier cluster.</summary>
+    /// <summary>
+    /// Whether a persistence ID of this slice that has no record here is known to have none in any earlier cluster either.
+    /// </summary>
     public bool IsSettled(int slice) => Settled is not null && Contains(Settled, slice);
 
     public JournalShare Settle() => this with { Settled = [.. Owned.Select((bits, i) => (byte)(bits | (Settled?[i] ?? 0)))] };

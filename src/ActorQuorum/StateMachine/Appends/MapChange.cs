@@ -4,19 +4,23 @@ using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>The numbers are stored in the log.</summary>
+/// <summary>The operation of a <see cref="MapChange"/>. The numbers are stored in the log.</summary>
 internal enum MapStep
 {
     /// <summary>Stores a newer map.</summary>
     Update = 0,
 
-    /// <summary>Gives a cluster without a share its place in the journal. Only the first cluster may have data already.</summary>
+    /// <summary>Adds a cluster that has no share yet to the journal. Only the first cluster may already have data.</summary>
     Join = 1,
 
-    /// <summary>Does either of the above for a restored cluster, which then waits for <see cref="Accept"/>.</summary>
+    /// <summary>
+    /// Acts as <see cref="Update"/> or <see cref="Join"/> for a restored cluster, which does not serve until <see cref="Accept"/>.
+    /// </summary>
     Rejoin = 2,
 
-    /// <summary>Stores the version after the given one, in which this cluster has sealed the slices of the next move.</summary>
+    /// <summary>
+    /// Seals the slices of the next move, so that this cluster stops accepting their writes, and stores the resulting version of the map.
+    /// </summary>
     Seal = 3,
 
     /// <summary>Lets a restored cluster serve again.</summary>
@@ -24,8 +28,9 @@ internal enum MapStep
 }
 
 /// <summary>
-/// <see cref="CommandKind.MapJournal"/>: changes a cluster's share of a journal. A step that does not apply changes nothing, so each can
-/// be repeated. The sender reads the share afterwards.
+/// The request of <see cref="CommandKind.MapJournal"/>, which updates a cluster's copy of the <see cref="JournalMap"/> and its share (the
+/// slices assigned to it) in a journal that spans several clusters. A step that is not applicable changes nothing, so every step can be
+/// retried. The sender reads the share afterwards to learn the result.
 /// </summary>
 /// <param name="Keys">The journal.</param>
 /// <param name="Step">The step.</param>
@@ -33,7 +38,7 @@ internal enum MapStep
 /// <param name="Map">The sender's map.</param>
 internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, JournalMap Map)
 {
-    /// <summary>The cluster of the leader that has added the command to the log. See <see cref="AppendBatch.Stamp"/>.</summary>
+    /// <summary>The Raft cluster ID of the leader that appended the command to the log. See <see cref="AppendBatch.Stamp"/>.</summary>
     public long RaftId { get; private init; }
 
     /// <summary>Returns null if the request is malformed.</summary>
@@ -60,7 +65,7 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
     public PackedWriter Encode() =>
         new PackedWriter().FixedNumber(0).FixedNumber(0).Text(Keys.Prefix).Number((int)Step).FixedNumber(Id).Bytes(Map.Encode());
 
-    /// <exception cref="InvalidDataException">The stored share is damaged.</exception>
+    /// <exception cref="InvalidDataException">The stored share is corrupt.</exception>
     public WriteOutcome Apply(IKeyIndex index, long revision, bool keepsSettled)
     {
         var share = JournalShare.Find(index, Keys.Share.Span);
@@ -87,7 +92,8 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
             MapStep.Update or MapStep.Rejoin when Map.Version > share.Version => (Map, share.RaftId),
             MapStep.Accept when share.RaftId != RaftId => (Map, RaftId),
 
-            // A restored cluster may have lost its data. Recoveries must still ask it, so that they can name it.
+            // A restored cluster may have lost its data. Keep it among the slices' former owners, so that recoveries query it and can
+            // report it.
             MapStep.Seal when Map.NextMove is { } move && Map.Clusters[move.From].Id == Id =>
                 (Map.SealNext(leavesData: hasData || share.RaftId != RaftId), share.RaftId),
             _ => default,

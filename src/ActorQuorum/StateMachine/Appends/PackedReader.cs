@@ -5,7 +5,10 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>Reads what a <see cref="PackedWriter"/> wrote. Throws <see cref="InvalidDataException"/> for any other value.</summary>
+/// <summary>
+/// Reads the journal's compact binary format, which <see cref="PackedWriter"/> writes. Every method throws
+/// <see cref="InvalidDataException"/> if the value is malformed. The key is used only in error messages.
+/// </summary>
 internal ref struct PackedReader
 {
     private readonly ReadOnlySpan<byte> _key;

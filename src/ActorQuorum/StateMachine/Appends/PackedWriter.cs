@@ -7,7 +7,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>Builds a stored value, which begins with the number of its format.</summary>
+/// <summary>
+/// Writes the compact binary format of the Akka.Persistence journal's values and commands: a format byte, followed by untagged fields such
+/// as varints and length-prefixed bytes. <see cref="PackedReader"/> reads it.
+/// </summary>
 internal sealed class PackedWriter
 {
     public const byte Format = 1;
@@ -31,7 +34,7 @@ internal sealed class PackedWriter
         return this;
     }
 
-    /// <summary>Writes eight bytes, highest first, so that the store can compare the values.</summary>
+    /// <summary>Writes eight big-endian bytes, so that the store can compare the values bytewise.</summary>
     public PackedWriter FixedNumber(long number)
     {
         BinaryPrimitives.WriteInt64BigEndian(_buffer.GetSpan(sizeof(long)), number);
@@ -39,7 +42,7 @@ internal sealed class PackedWriter
         return this;
     }
 
-    /// <summary>Writes the four bytes of a writer's mark, highest first.</summary>
+    /// <summary>Writes the fingerprint of an event's writer as four big-endian bytes.</summary>
     public PackedWriter Mark(int mark)
     {
         BinaryPrimitives.WriteInt32BigEndian(_buffer.GetSpan(sizeof(int)), mark);

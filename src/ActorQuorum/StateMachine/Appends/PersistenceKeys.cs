@@ -6,7 +6,13 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>Builds the keys of one plugin instance. docs/internals/formats.md describes them.</summary>
+/// <summary>The key layout of one Akka.Persistence journal and its snapshot store, shared by the plugins and the state machine.</summary>
+/// <remarks>
+/// Each key consists of the journal root, the configured key prefix, a slash, a letter for the kind of key, and the kind's fields. For
+/// example, <c>e</c> is an event record (the events of one atomic write), <c>h</c> is a head (the highest sequence number of a persistence
+/// ID), <c>a</c> and <c>t</c> are the all-events and tag indexes, and <c>s</c> is a snapshot. Numbers are big-endian, so that keys sort
+/// numerically. docs/internals/formats.md has the full table.
+/// </remarks>
 internal sealed class PersistenceKeys
 {
     public const string DefaultPrefix = "actorquorum";
@@ -44,7 +50,10 @@ internal sealed class PersistenceKeys
     /// <summary>The key that every write of events changes.</summary>
     public ByteString LastWrite { get; }
 
-    /// <summary>The key of the <see cref="JournalShare"/>. It follows <see cref="LastWrite"/>. One cluster alone has none.</summary>
+    /// <summary>
+    /// The key of the <see cref="JournalShare"/>, which sorts after <see cref="LastWrite"/>. It does not exist in a journal on a single
+    /// cluster.
+    /// </summary>
     public ByteString Share => field ??= Key(ShareLetter);
 
     /// <summary>The key of the <see cref="JournalMap"/>. It follows <see cref="Share"/>.</summary>
@@ -56,7 +65,7 @@ internal sealed class PersistenceKeys
     /// <summary>The prefix of the index of all events.</summary>
     public ByteString AllIndex { get; }
 
-    /// <summary>The prefix of the list of persistence ids.</summary>
+    /// <summary>The prefix of the list of persistence IDs.</summary>
     public ByteString Ids { get; }
 
     /// <summary>The prefix of the markers of unfinished snapshots.</summary>
@@ -106,7 +115,7 @@ internal sealed class PersistenceKeys
     /// <summary>The prefix of a tag's index.</summary>
     public ByteString TagIndex(string tag) => Key('t', KeyName.Of(tag).Span);
 
-    /// <summary>The prefix of a tag's index, or of the index of all events for the default name.</summary>
+    /// <summary>The prefix of a tag's index, or of the all-events index if <paramref name="tag"/> is the default value.</summary>
     public ByteString Index(KeyName tag) => tag.Span.IsEmpty ? AllIndex : Key('t', tag.Span);
 
     /// <summary>The number is inverted, so that the newest snapshot comes first.</summary>

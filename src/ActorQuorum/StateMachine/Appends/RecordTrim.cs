@@ -5,12 +5,16 @@ using ActorQuorum.StateMachine.Transactions;
 namespace ActorQuorum.StateMachine.Appends;
 
 /// <summary>
-/// <see cref="CommandKind.TrimEvents"/>: rewrites a record without its first events. A transaction could do the same, but it would contain
-/// a put, which a full store refuses. The other events keep their offsets, because those count back from the last one.
+/// The request of <see cref="CommandKind.TrimEvents"/>, which deletes the first events of a journal record (the events of one atomic write,
+/// stored under one key) by rewriting it.
 /// </summary>
+/// <remarks>
+/// A transaction is not used, because it would contain a put, which a full store rejects. The remaining events keep their offsets, because
+/// offsets are counted back from the record's last event.
+/// </remarks>
 /// <param name="Keys">The journal.</param>
-/// <param name="Id">The persistence id.</param>
-/// <param name="LastSequenceNr">The number in the record's key.</param>
+/// <param name="Id">The persistence ID.</param>
+/// <param name="LastSequenceNr">The sequence number of the record's last event, which is part of its key.</param>
 /// <param name="ToSequenceNr">The last event that is deleted. It is below <paramref name="LastSequenceNr"/>.</param>
 internal sealed record RecordTrim(PersistenceKeys Keys, KeyName Id, long LastSequenceNr, long ToSequenceNr)
 {
@@ -35,7 +39,7 @@ internal sealed record RecordTrim(PersistenceKeys Keys, KeyName Id, long LastSeq
     public PackedWriter Encode() => new PackedWriter().Text(Keys.Prefix).Bytes(Id.Span).Number(LastSequenceNr).Number(ToSequenceNr);
 
     /// <summary>Changes nothing if the record is missing, or if its events are already deleted.</summary>
-    /// <exception cref="InvalidDataException">The record is damaged.</exception>
+    /// <exception cref="InvalidDataException">The record is corrupt.</exception>
     public WriteOutcome Apply(IKeyIndex index, long revision)
     {
         var key = Keys.Record(Id, LastSequenceNr).Span;
@@ -56,7 +60,10 @@ internal sealed record RecordTrim(PersistenceKeys Keys, KeyName Id, long LastSeq
         return start[..^reader.Rest.Length];
     }
 
-    /// <summary>An event is stored relative to the previous one, so only the start of the new first event is encoded again.</summary>
+    /// <summary>
+    /// Returns the trimmed value, or null if there is nothing to trim. Events are delta-encoded, so only the header of the new first event
+    /// must be re-encoded.
+    /// </summary>
     private byte[]? Trim(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         var reader = new PackedReader(key, value);

@@ -2,7 +2,10 @@ using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>The answer of a journal's command that tells its revision. A client gets no header for these commands.</summary>
+/// <summary>
+/// Encodes and decodes the response of a journal command that returns its revision. The revision is in the payload because clients get no
+/// response header for these commands.
+/// </summary>
 internal static class RevisionAnswer
 {
     public static WriteOutcome Create(long revision)

@@ -6,16 +6,21 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>
-/// Refuses the ranges and transactions of plugins that do not know the map of a journal on several clusters. They would take a moved id
-/// for a new one. The rules match only the requests of the plugins, so that tools can still copy all keys.
-/// </summary>
+/// <summary>Rejects misrouted reads and transactions when an Akka.Persistence journal spans several clusters.</summary>
+/// <remarks>
+/// Each cluster stores its share: the groups of persistence IDs that it owns. A plugin that does not know the current
+/// <see cref="JournalMap"/> could query the wrong cluster and mistake a moved persistence ID for a new one. The rules recognize the
+/// plugins' requests by their shape and by the letter for the kind of key (see <see cref="PersistenceKeys"/>), so that tools can still copy
+/// all keys.
+/// </remarks>
 internal static class ShareGuard
 {
     /// <summary>A plugin that knows the map reads at this revision. Like zero, it selects the newest state.</summary>
     public const long MappedRevision = -1;
 
-    /// <summary>A read of a journal's keys at this revision or a lower one names a <see cref="JournalShare.Token"/>.</summary>
+    /// <summary>
+    /// A read of journal keys with this revision or a lower one carries a <see cref="JournalShare.Token"/> in its revision field.
+    /// </summary>
     private const long HighestToken = -(1L << 62);
 
     private const int FailedPrecondition = 9;
@@ -32,7 +37,10 @@ internal static class ShareGuard
         return HighestToken - (long)(hash >> 3);
     }
 
-    /// <summary>Checks the reads with which a recovery or a query begins: of a head, of snapshots, or of the issued offsets.</summary>
+    /// <summary>
+    /// Checks the reads with which a recovery or a query begins: of a head (<c>h</c>), of snapshots (<c>s</c>), or of the issued offsets
+    /// (<c>v</c>, <c>w</c>).
+    /// </summary>
     public static Refusal? CheckRead(IKeyReader index, in RangeFields range)
     {
         var start = range.Interval.Start.Span;
@@ -44,7 +52,10 @@ internal static class ShareGuard
         return isFromPlugin && index.TryFind(GetShareKey(start, at), out _) ? Misrouted : null;
     }
 
-    /// <summary>Checks the transactions that store events or snapshots. Each compares a key that tells its purpose.</summary>
+    /// <summary>
+    /// Checks the transactions that store events or snapshots. They are recognized by the key that they compare: the last write (<c>w</c>),
+    /// a snapshot (<c>s</c>) or an upload marker (<c>u</c>).
+    /// </summary>
     public static Refusal? CheckTxn(IKeyReader index, ReadOnlyMemory<byte> request)
     {
         if (request.Span.IndexOf(Horizon.JournalRoot) < 0 || TxnFields.Parse(request, out var txn) is not null) return null;
@@ -86,7 +97,7 @@ internal static class ShareGuard
         }
     }
 
-    /// <summary>Returns the position of the letter that follows the key prefix, or -1 if the key belongs to no journal.</summary>
+    /// <summary>Returns the position of the letter for the kind of key, or -1 if the key belongs to no journal.</summary>
     private static int FindLetter(ReadOnlySpan<byte> key)
     {
         if (!Horizon.IsJournal(key)) return -1;

@@ -6,27 +6,30 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>An index entry: the key of a record, and the offset of its last event.</summary>
+/// <summary>
+/// An entry in the journal's all-events or tag index. It identifies an event record, and has the offset of the record's last event.
+/// </summary>
 internal readonly record struct IndexEntry(KeyName Id, long LastSequenceNr, long LastOffset, long Revision)
 {
     public bool Names(KeyName id, long lastSequenceNr) => LastSequenceNr == lastSequenceNr && Id.Span.SequenceEqual(id.Span);
 }
 
 /// <summary>
-/// One key for several entries that an append adds to an index, because a key costs much more than its bytes. The key names the revision
-/// and the last entry, so one search finds the key of any entry. Releases before 0.9.0 refuse its value.
+/// Packs several journal index entries of one append into a single key, because the overhead of a key far exceeds the size of an entry. The
+/// key contains the revision and the last entry, so one range search finds the key that holds any entry. Releases before 0.9.0 reject this
+/// value format.
 /// </summary>
 internal static class SharedEntry
 {
-    /// <summary>A delete writes the other entries again, so there are few.</summary>
+    /// <summary>Kept small, because deleting one entry rewrites the others.</summary>
     public const int MaxEntries = 16;
 
     private const byte Format = 2;
 
-    /// <summary>No name begins with this byte.</summary>
+    /// <summary>Distinguishes a shared key from an ordinary index key. No <see cref="KeyName"/> begins with this byte.</summary>
     private const byte Marker = 0xfe;
 
-    /// <summary>The first key of this range is the only one that can have the entry.</summary>
+    /// <summary>Returns the range to search for an entry. Only the first key in this range can contain it.</summary>
     public static KeyInterval Search(ByteString index, int epoch, long revision, KeyName id, long lastSequenceNr)
     {
         var nextRevision = GetKey(index, epoch, revision + 1, default, 0).AsMemory(..^sizeof(long));
@@ -65,7 +68,10 @@ internal static class SharedEntry
         return reader.IsAtEnd && entries.Count > 0 ? entries : throw reader.Damaged();
     }
 
-    /// <summary>Returns the entry that an index key is named after, without its offset. A shared key may no longer have it.</summary>
+    /// <summary>
+    /// Returns the entry that is encoded in an index key itself, without its offset. That entry may have been deleted from a shared key's
+    /// value.
+    /// </summary>
     public static IndexEntry ReadName(ByteString index, KeyValue stored)
     {
         var start = index.Length + sizeof(int);

@@ -27,7 +27,7 @@ internal struct AccessRules
     }
 
     /// <summary>Checks a command or query.</summary>
-    /// <returns>The refusal, or null if the request is permitted. A malformed request also yields null and fails later.</returns>
+    /// <returns>The rejection, or null if the request is permitted. A malformed request also yields null and fails later.</returns>
     public static Refusal? Check(AuthState auth, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index)
     {
         if (!auth.IsEnabled || caller.Kind == CallerKind.Process) return null;
@@ -73,7 +73,9 @@ internal struct AccessRules
         return IsPermitted(KeyAccess.Write, key) && CanAttachToLease(put.Lease) && (!put.WantsPrevious || IsPermitted(KeyAccess.Read, key));
     }
 
-    /// <summary>Each lease is checked once. Unknown ones are not remembered, because a request can name very many.</summary>
+    /// <summary>
+    /// Checks each lease only once per request. Leases that do not exist are not cached, because a request can name very many of them.
+    /// </summary>
     private bool CanAttachToLease(long id)
     {
         if (id == 0 || _index.Leases.Find(id) is null) return true;

@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 
 namespace ActorQuorum.StateMachine.Auth;
 
-/// <summary>A named set of permissions, which are sorted by key.</summary>
+/// <summary>
+/// A role in etcd's role-based access control: a named set of permissions, sorted by key. Roles are part of the replicated
+/// <see cref="AuthState"/>.
+/// </summary>
 internal sealed record AuthRole(string Name, ImmutableArray<KeyPermission> Permissions)
 {
     public long SizeBytes => 200 + (2 * Name.Length)

@@ -5,10 +5,10 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Auth;
 
-/// <content>Changes to users and roles, following etcd's rules. A change with no effect does not increment the revision.</content>
+// Applies changes to the replicated users and roles, following etcd's rules. A change with no effect does not increment the revision.
 internal sealed partial class AuthState
 {
-    /// <summary>Returns the new state, or this instance if the change has no effect or is refused.</summary>
+    /// <summary>Returns the new state, or this instance if the change has no effect or is rejected.</summary>
     public AuthState Apply(AuthChange change, out Refusal? refusal)
     {
         var (next, reason) = change.Kind switch

@@ -4,7 +4,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Auth;
 
-/// <content>The snapshot encoding: a length followed by a <c>StoredAuth</c> message.</content>
+// Serializes the replicated users and roles for snapshots, as a length followed by a StoredAuth protobuf message.
 internal sealed partial class AuthState
 {
     /// <summary>Encodes the state deterministically: equal states produce identical bytes.</summary>

@@ -2,11 +2,12 @@ using ActorQuorum.StateMachine.Auth.Stored;
 
 namespace ActorQuorum.StateMachine.Auth;
 
-/// <content>Anticipates the changes in a node's log that the node has not applied yet.</content>
+// Pessimistic application of the auth changes that are in a node's log but not applied yet. StartupAuthGuard uses it so that a
+// restarted node does not honor permissions that may already be revoked.
 internal sealed partial class AuthState
 {
     /// <summary>
-    /// Returns this state without what a change would take away, and without what it would grant. The result is safe whether the change
+    /// Applies only the part of a change that removes rights, and ignores the part that grants them. The result is safe whether the change
     /// turns out to be applied, rejected, a duplicate, or never committed.
     /// </summary>
     public AuthState Restrict(AuthChange change) => change.Kind switch
@@ -18,7 +19,9 @@ internal sealed partial class AuthState
         _ => this,
     };
 
-    /// <summary>No token has the credential revision zero. Setting the same password again keeps its hash.</summary>
+    /// <summary>
+    /// Invalidates the user's password and tokens, unless the hash is unchanged. No token has the credential revision zero.
+    /// </summary>
     private AuthState RestrictPassword(AuthChange change) =>
         Users.TryGetValue(change.User, out var user) && !user.PasswordHash.Span.SequenceEqual(change.Secret.Span)
             ? With(users: Users.SetItem(user.Name, user with { PasswordHash = default, CredentialRevision = 0 }))

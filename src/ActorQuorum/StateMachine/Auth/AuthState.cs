@@ -75,7 +75,9 @@ internal sealed partial class AuthState
     public bool Permits(AuthUser user, KeyAccess access, KeyInterval interval) =>
         user.IsRoot || GetRights(user, access).Include(interval);
 
-    /// <summary>Returns the rights that the user's roles list. Root has all rights anyway.</summary>
+    /// <summary>
+    /// Returns the keys for which the user's roles grant this access. Callers must check for root separately, because root needs no grants.
+    /// </summary>
     public KeyRights GetRights(AuthUser user, KeyAccess access)
     {
         var rights = _rights.GetOrAdd(user.Name, static (_, found) => found.State.GetRights(found.User), (State: this, User: user));

@@ -32,7 +32,7 @@ internal sealed class AuthTokens(TimeProvider time)
 
     public TimeSpan IdleTime { get; init; } = Lifetime;
 
-    /// <summary>The age at which a token ends even if it is in use, or null.</summary>
+    /// <summary>The age at which a token expires even if it is in use, or null for no limit.</summary>
     public TimeSpan? MaxAge { get; init; }
 
     /// <summary>Creates a token. The user's password must already have been verified.</summary>

@@ -3,6 +3,7 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Auth;
 
+/// <summary>A user in the replicated <see cref="AuthState"/>, as in etcd's role-based access control.</summary>
 /// <param name="Name">The name.</param>
 /// <param name="PasswordHash">The salted hash of the password. An empty hash matches no password.</param>
 /// <param name="HasNoPassword">Whether the user was created without a password. If so, a password cannot be set later.</param>

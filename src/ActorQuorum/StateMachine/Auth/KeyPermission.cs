@@ -2,7 +2,7 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Auth;
 
-/// <summary>The access that a permission grants. The values match etcd's.</summary>
+/// <summary>The access that a <see cref="KeyPermission"/> grants. The values match etcd's.</summary>
 internal enum KeyAccess
 {
     Read = 0,
@@ -13,6 +13,7 @@ internal enum KeyAccess
     ReadWrite = 2,
 }
 
+/// <summary>A role's permission to read or write a key or a range of keys.</summary>
 internal readonly record struct KeyPermission(KeyAccess Access, KeyInterval Interval)
 {
     public bool Allows(KeyAccess access) => Access == access || Access == KeyAccess.ReadWrite;

@@ -2,7 +2,10 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Auth;
 
-/// <summary>The immutable set of keys that a user can read or write. Adjacent and overlapping intervals are merged.</summary>
+/// <summary>
+/// The immutable set of keys that a user can read or write, which <see cref="AccessRules"/> checks requests against. It is a sorted list of
+/// intervals, in which adjacent and overlapping ones are merged.
+/// </summary>
 internal sealed class KeyRights
 {
     private readonly List<Interval> _intervals = [];
@@ -26,10 +29,11 @@ internal sealed class KeyRights
     }
 
     /// <summary>
-    /// Whether all the keys are included. A lease can have many keys, so this method searches once per interval, not once per key.
+    /// Whether the rights cover every key of a sorted set, such as the keys of a lease. The set can be large, so it is searched once per
+    /// interval instead of once per key.
     /// </summary>
     /// <param name="findNext">
-    /// Returns the first of the keys at or after its argument, or null. It may also return any earlier key that is included.
+    /// Returns the set's first key at or after its argument, or null. It may also return any earlier key that the rights cover.
     /// </param>
     public bool Include(Func<byte[], byte[]?> findNext)
     {

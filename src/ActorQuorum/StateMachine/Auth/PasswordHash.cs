@@ -36,7 +36,10 @@ internal static class PasswordHash
         return hash;
     }
 
-    /// <summary>Keeps the hash of an unchanged password, so that its user's watches continue.</summary>
+    /// <summary>
+    /// Returns the hash to store for a new password. If the password is unchanged, the current hash is reused, so that the user's watches
+    /// continue.
+    /// </summary>
     public static byte[] Change(string password, ReadOnlySpan<byte> current) =>
         current is [Format, ..] && Matches(password, current) ? current.ToArray() : Create(password);
 

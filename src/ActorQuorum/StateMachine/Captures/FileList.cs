@@ -5,26 +5,32 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Captures;
 
-/// <summary>The index files that replace the keys in a node's own snapshot (docs/internals/formats.md, "The list of files").</summary>
-/// <param name="Head">The head of the state.</param>
-/// <param name="Runs">The layers.</param>
+/// <summary>
+/// The manifest of the LSM tree: the list of SSTables that a node's local snapshot stores instead of the keys themselves.
+/// <see cref="FileListCapture"/> writes it, and <see cref="KeyValueRestore"/> reads it at startup.
+/// </summary>
+/// <param name="Head">The snapshot header.</param>
+/// <param name="Runs">The layers of the LSM tree.</param>
 /// <param name="Sizes">The size of their content.</param>
 /// <param name="MeasuredAt">See <see cref="KeyIndexRoot.MeasuredAt"/>.</param>
 /// <param name="KeysByLease">The number of keys of each lease that has any.</param>
 internal sealed record FileList(StateHead Head, RunSet Runs, KeySizes Sizes, long MeasuredAt, Dictionary<long, int> KeysByLease) : IFileList
 {
     /// <summary>
-    /// Every member's snapshot from this entry on is an earlier form of this state. Zero if that is not known. An older one may include
-    /// a write that the cluster has refused afterwards (docs/internals/storage.md, "How members agree").
+    /// The log index from which any member's snapshot is known to be an ancestor of this state, or zero if it is unknown. An older snapshot
+    /// may include a write that the cluster later rejected because it needed a lost value.
     /// </summary>
     public long AgreedIndex { get; init; }
 
-    /// <summary>Whether the versions after another member's snapshot are all that it lacks. A compaction forgets deletes.</summary>
+    /// <summary>
+    /// Whether a member whose snapshot has this log index and revision can catch up by receiving only the later versions. That is
+    /// impossible once compaction has dropped tombstones that the member still needs.
+    /// </summary>
     public bool Continues(long index, long revision) =>
         AgreedIndex > 0 && index >= AgreedIndex && revision >= Head.Compacted && revision <= Head.Revision
         && revision >= Math.Min(Head.Journals.Compacted, Head.Journals.LastDelete);
 
-    /// <summary>Reads the list and opens its files, without reading them.</summary>
+    /// <summary>Reads the manifest and opens its files, without reading their content.</summary>
     public static FileList Read(ISnapshotSource state, StateHead head, bool restoresHealed = true)
     {
         if (state is not ReferenceReader { Values: { } store } source)
@@ -84,7 +90,7 @@ internal sealed record FileList(StateHead Head, RunSet Runs, KeySizes Sizes, lon
         var files = sink.References.Files;
         foreach (var damaged in Array.FindAll(healed.List(), damaged => files.Contains(ValueFiles.GetNumber(damaged))))
         {
-            // A merge that is still running may have written any of the copies.
+            // List every repaired copy, because a merge that is still running may have stored a reference to any of them.
             for (var from = damaged; healed.FindCopy(from) is { } copy; from = copy)
             {
                 sink.WriteNumbers(from, copy);

@@ -7,10 +7,13 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Captures;
 
-/// <summary>Writes the sealed trees of an index to index files, and then the list of all its files. Its own tree is empty.</summary>
+/// <summary>
+/// Writes the keys of a node's local snapshot when the index is an LSM tree: it flushes the frozen memtables to SSTables, oldest first, and
+/// then writes the <see cref="FileList"/>. The active memtable must be empty.
+/// </summary>
 /// <remarks>
-/// Later states can only refer to the value files in that list, and to those that were not complete at the capture. So the others are
-/// garbage once the snapshot is in place.
+/// Later states can refer only to the value files in that manifest, and to those that were still being written at the capture. All other
+/// value files are therefore garbage once the snapshot is in place.
 /// </remarks>
 internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long agreedIndex, ValueStore? store, IndexChanges changes)
     : IStateCapture
@@ -41,10 +44,11 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
 
     public void OnPlaced(SnapshotReferences references)
     {
-        // A received snapshot may have taken over some of the files.
+        // A snapshot received from the leader may have started to use some of the files.
         if (store?.Files.HoldCount != _holdCount) return;
 
-        // If a merge has ended in the meantime, the state keeps its old files, and they can refer to more value files.
+        // If a merge has completed in the meantime, the state keeps its old SSTables, which can refer to more value files than the
+        // rewritten ones.
         if (_rewritesAll == true) return;
 
         foreach (var file in _complete.Where(file => !references.Files.Contains(file.Number))) file.State = ValueFileState.Retired;
@@ -56,7 +60,10 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
         foreach (var pin in _pins) pin?.Dispose();
     }
 
-    /// <summary>Whether the trees and the list do not fit on the disk, and a rewrite of the remaining keys is smaller.</summary>
+    /// <summary>
+    /// Whether to rewrite the whole index, because the memtables and the manifest do not fit on the disk and the remaining keys are
+    /// smaller.
+    /// </summary>
     private bool MustRewriteAll()
     {
         if (store is null || _runs.Damaged is not null) return false;
@@ -65,10 +72,10 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
         return lacksRoom && KeySizes.ToWrittenBytes(index.Sizes.TotalBytes, index.Live) < neededBytes;
     }
 
-    /// <summary>Returns null if all layers can be listed.</summary>
+    /// <summary>Begins the next flush. Returns null once every layer can be listed in the manifest.</summary>
     private MergeStep? BeginStep()
     {
-        // A rewrite may use as much of the reserve as the list that it replaces.
+        // A rewrite may use as much of the disk reserve as the manifest that it replaces.
         if (_rewritesAll == true && _runs == index.Older)
         {
             var keptBytes = store!.Options.ListReserveBytes - store.Options.IndexReserveBytes;
@@ -78,7 +85,7 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
         var oldest = _runs.All.LastOrDefault(IsUnlisted);
         if (oldest is null) return null;
 
-        // Keep room for the list, because the new files are useless without it.
+        // Leave space for the manifest, because the new files are useless without it.
         var listBytes = Math.Max(0, MeasureListSoFar() + store!.Options.ListReserveBytes - store.Options.IndexReserveBytes);
         return new(store, _runs, new(_runs.All.IndexOf(oldest), Count: 1), index.Horizon) { KeptFreeBytes = listBytes };
     }

@@ -5,12 +5,15 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Captures;
 
-/// <summary>Turns the versions of a backup or a transfer into one run, within little memory. They arrive by key, newest first.</summary>
-/// <param name="store">Gets the files.</param>
-/// <param name="values">Gets the large values.</param>
-/// <param name="head">The head of the state.</param>
-/// <param name="earlier">The snapshot that the versions continue, or null if they are complete.</param>
-/// <param name="current">The node's state. Values that it has too are not written again.</param>
+/// <summary>
+/// Streams the key versions of a backup or a snapshot transfer into one sorted run of SSTables, using little memory. The versions must
+/// arrive in key order, and newest first within a key.
+/// </summary>
+/// <param name="store">Receives the SSTables.</param>
+/// <param name="values">Receives the large values.</param>
+/// <param name="head">The header of the incoming snapshot.</param>
+/// <param name="earlier">For an incremental transfer, the local snapshot on which the versions build. Otherwise null.</param>
+/// <param name="current">The node's current index. Values that it already has on disk are not written again.</param>
 #pragma warning disable CA1001 // Release disposes the writer, once the published state has its files.
 internal sealed class IndexImport(ValueStore store, ValueCopier values, StateHead head, FileList? earlier, KeyIndexRoot? current = null)
 #pragma warning restore CA1001
@@ -24,10 +27,15 @@ internal sealed class IndexImport(ValueStore store, ValueCopier values, StateHea
     /// <summary>The current key's live version in the earlier snapshot.</summary>
     private KeyVersion? _below;
 
-    /// <summary>Called with the largest size of an index file, before one is begun and before it is completed.</summary>
+    /// <summary>
+    /// Called with the maximum size of an SSTable before each file is started and before it is completed, so that the owner can free disk
+    /// space.
+    /// </summary>
     public Action<long>? MakeRoom { get; init; }
 
-    /// <summary>Whether the import has all that a transfer since this revision leaves out.</summary>
+    /// <summary>
+    /// Whether the earlier snapshot contains everything up to <paramref name="revision"/>, which an incremental transfer omits.
+    /// </summary>
     public bool HasUpTo(long revision) => revision <= (earlier?.Head.Revision ?? 0);
 
     public void Add(KeyVersion version)
@@ -47,7 +55,7 @@ internal sealed class IndexImport(ValueStore store, ValueCopier values, StateHea
         _writer.Add(version);
     }
 
-    /// <summary>Makes all files durable.</summary>
+    /// <summary>Makes all files durable, and returns the manifest of the resulting index.</summary>
     public FileList Complete()
     {
         MakeRoom?.Invoke(_writer.FileBytes);

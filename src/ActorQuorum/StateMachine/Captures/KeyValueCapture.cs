@@ -6,10 +6,14 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.StateMachine.Captures;
 
-/// <summary>Writes the readable state of the store to a snapshot (docs/internals/formats.md, "The key-value store's state").</summary>
+/// <summary>
+/// Serializes the <see cref="KeyValueStore"/> into a snapshot in bounded steps, while the store continues to apply commands. It writes the
+/// header and keys, the leases, users and roles, alarms, and the deduplication tables, in that order. <see cref="KeyValueRestore"/> reads
+/// the result.
+/// </summary>
 /// <param name="view">The state to write. The store frees no versions until this object is disposed.</param>
 /// <param name="writes">The steps that write the write sessions and idempotency keys, or null if there have never been any.</param>
-/// <param name="beginKeys">Returns what writes the head and the keys, or the list of their files.</param>
+/// <param name="beginKeys">Creates the writer for the header and for the keys or their SSTable manifest.</param>
 /// <param name="onDisposed">Called once on any thread, when this object is disposed.</param>
 internal sealed class KeyValueCapture(
     KeyValueView view, IEnumerable<Action<ISnapshotSink>>? writes, Func<StateHead, IStateCapture> beginKeys, Action onDisposed)
@@ -81,10 +85,10 @@ internal sealed class KeyValueCapture(
         : StateHead.FormatWithoutLevel;
 }
 
-/// <summary>Writes the head of a state, and each key with its versions, newest first. Compacted versions are omitted.</summary>
+/// <summary>Writes the snapshot header, and then each key with its versions, newest first. Compacted versions are omitted.</summary>
 internal sealed class KeyCapture(StateHead head, IEnumerable<KeyVersion> versions) : IStateCapture
 {
-    /// <summary>The cost of an omitted version, for the budget of a step.</summary>
+    /// <summary>The number of bytes that an omitted version counts against the budget of a step.</summary>
     private const int OmittedBytes = 16;
 
     private readonly IEnumerator<KeyVersion> _versions = versions.GetEnumerator();

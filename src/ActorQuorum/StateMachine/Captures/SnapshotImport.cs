@@ -8,18 +8,22 @@ using ActorQuorum.StateMachine.Index;
 namespace ActorQuorum.StateMachine.Captures;
 
 /// <summary>
-/// Rewrites a snapshot that contains its values as one that refers to value files, in one pass and without building an index. Values that
-/// the node already has are not written again. It follows the layout of <see cref="KeyValueCapture"/> as far as the last key, and leaves
-/// all checks of the content to <see cref="KeyValueRestore"/>.
+/// Converts a self-contained snapshot, such as one received from the leader, into the local form in which large values are stored in
+/// separate value files. It streams in one pass without building an index, and reuses values that the node already has on disk. It parses
+/// the layout of <see cref="KeyValueCapture"/> up to the last key, copies the rest unchanged, and leaves validation to
+/// <see cref="KeyValueRestore"/>.
 /// </summary>
 /// <param name="source">The snapshot, which has been read up to its keys.</param>
-/// <param name="head">The head of its state.</param>
-/// <param name="current">The node's state.</param>
+/// <param name="head">The snapshot's header.</param>
+/// <param name="current">The node's current index.</param>
 /// <param name="values">Receives the large values. Null if the node has no value files.</param>
 /// <param name="inlineBytes">The size of the largest value that stays in memory.</param>
 internal sealed class SnapshotImport(SnapshotReader source, StateHead head, KeyIndexRoot current, ValueCopier? values, int inlineBytes)
 {
-    /// <summary>The memory for a version that a restore shares: its places in the tree, the history and the sort.</summary>
+    /// <summary>
+    /// The memory for a version that the restored state shares with the current one: its entries in the tree, the history and the sort
+    /// buffer.
+    /// </summary>
     private const int SharedVersionBytes = 56;
 
     /// <summary>The additional memory for a new version, together with the header of its key.</summary>
@@ -33,7 +37,10 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHead head, KeyI
     /// <summary>The approximate memory that the new state needs while the current one still exists.</summary>
     public long RestoreBytes { get; private set; }
 
-    /// <summary>Copies the state, and verifies the source to its end. Returns null if the result contains all values.</summary>
+    /// <summary>
+    /// Copies the state and verifies the source to its end. Returns the value files that the copy refers to, or null if it is
+    /// self-contained.
+    /// </summary>
     /// <param name="target">The new snapshot.</param>
     /// <param name="stepped">Called after each version or block.</param>
     public SnapshotReferences? CopyTo(ISnapshotSink target, Action stepped)
@@ -69,7 +76,7 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHead head, KeyI
         return references?.References;
     }
 
-    /// <summary>Returns the length of a value that stays in memory, or zero.</summary>
+    /// <summary>Copies one version. Returns the length of its value if that stays in memory, and otherwise zero.</summary>
     private long CopyVersion(ReferenceWriter sink, KeyVersion? known)
     {
         // The create revision, the version and the lease.

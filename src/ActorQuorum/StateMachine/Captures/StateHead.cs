@@ -4,7 +4,11 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Captures;
 
-/// <summary>The start of the state in a snapshot (docs/internals/formats.md, "The key-value store's state").</summary>
+/// <summary>
+/// The header of the key-value store's state in a snapshot: its format, the cluster's feature level, the revision, the compaction revision
+/// and the number of live keys.
+/// </summary>
+/// <remarks>Formats 1 to 7 describe the body. The higher formats are optional prefixes that precede one of those.</remarks>
 internal readonly record struct StateHead(byte Format, int Level, long Revision, long Compacted, long Live)
 {
     /// <summary>The first byte of the state at the initial feature level. Releases without levels can read this format.</summary>
@@ -19,30 +23,33 @@ internal readonly record struct StateHead(byte Format, int Level, long Revision,
     /// <summary>The first byte of the state from level 3 on. It has the list of gaps, even if empty, and the leases' times.</summary>
     public const byte FormatWithLeaseTimes = 5;
 
-    /// <summary>The first byte of a state that ends with write sessions and idempotency keys.</summary>
+    /// <summary>The first byte of a state that ends with the deduplication tables (write sessions and idempotency keys).</summary>
     public const byte FormatWithWrites = 6;
 
     /// <summary>
-    /// The first byte of a state with password hashes from etcd. Earlier releases refuse it, instead of rejecting those users' logins.
+    /// The first byte of a state with password hashes from etcd. Older releases then reject the whole snapshot, instead of failing those
+    /// users' logins.
     /// </summary>
     public const byte FormatWithBcrypt = 7;
 
-    /// <summary>Precedes one of the formats above, in which a list of index files replaces the keys.</summary>
+    /// <summary>A prefix indicating that a manifest of SSTables replaces the keys.</summary>
     public const byte FormatWithFileList = 8;
 
-    /// <summary>Precedes a revision and one of the formats up to 7, which has only the versions after that revision.</summary>
+    /// <summary>A prefix for an incremental transfer. A revision follows, and the state contains only the versions after it.</summary>
     public const byte FormatOfTransfer = 9;
 
-    /// <summary>Precedes the <see cref="JournalHistory"/> and any of the formats above.</summary>
+    /// <summary>A prefix that is followed by the <see cref="JournalHistory"/>, and then by any other format.</summary>
     public const byte FormatWithJournals = 10;
 
-    /// <summary>Replaces <see cref="FormatWithFileList"/> from feature level 9. Its list has layers instead of whole files.</summary>
+    /// <summary>
+    /// Replaces <see cref="FormatWithFileList"/> from feature level 9. Its manifest lists LSM layers instead of whole files.
+    /// </summary>
     public const byte FormatWithLayers = 11;
 
     /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
     public const byte NewestFormat = FormatWithLayers;
 
-    /// <summary>A higher revision or version is damage, because the next writes would make it overflow.</summary>
+    /// <summary>A higher revision or version is treated as corruption, because the next writes would make it overflow.</summary>
     public const long MaxCounter = long.MaxValue - int.MaxValue;
 
     public bool HasFileList { get; init; }
@@ -53,7 +60,7 @@ internal readonly record struct StateHead(byte Format, int Level, long Revision,
 
     public Horizon Horizon => new(Compacted, Journals.Compacted);
 
-    /// <summary>Null unless the state has <see cref="FormatOfTransfer"/>.</summary>
+    /// <summary>The revision on which an incremental transfer builds, or null for a complete state.</summary>
     public long? Since { get; init; }
 
     public RevisionGaps Gaps { get; init; } = RevisionGaps.None;

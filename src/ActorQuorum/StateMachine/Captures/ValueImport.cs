@@ -6,8 +6,8 @@ using ActorQuorum.StateMachine.Index;
 namespace ActorQuorum.StateMachine.Captures;
 
 /// <summary>
-/// Keeps a restore within little memory and disk. It moves large values from the snapshot to value files as they are read, and reuses
-/// the keys and versions that the current state has too.
+/// Limits the memory and disk space that <see cref="KeyValueRestore"/> needs. It moves large values from the snapshot to value files as
+/// they are read, and reuses the keys and versions that the current state already has.
 /// </summary>
 /// <param name="values">Null if all values stay in memory.</param>
 /// <param name="current">The state that the restored one replaces. Null at startup.</param>
@@ -19,7 +19,10 @@ internal sealed class ValueImport(ValueStore? values, KeyIndexRoot? current)
 
     public int MinDiskBytes => values?.Options.InlineBytes + 1 ?? 0;
 
-    /// <summary>The versions for which the disk had no room. Only a starting node has any, because it has no other state to keep.</summary>
+    /// <summary>
+    /// The versions whose values stay in memory because the disk is full. This is tolerated only at startup, when there is no other state
+    /// to fall back on.
+    /// </summary>
     public List<KeyVersion> Unwritten { get; } = [];
 
     /// <summary>Returns the newest version of a key in the current state, or null.</summary>
@@ -27,8 +30,9 @@ internal sealed class ValueImport(ValueStore? values, KeyIndexRoot? current)
         current is { HasFiles: false } index && index.TryFind(key, out var found) ? found.Newest : null;
 
     /// <summary>
-    /// Whether a version of the current state can stand for the only version of a restored key. It must have no predecessor, because each
-    /// state cuts its own lists when it compacts. If the restored value is in another place, the known one may be damaged or discarded.
+    /// Whether a version of the current state can be reused as the only version of a restored key. It must have no predecessor, because
+    /// each state truncates its own version lists when it compacts. It must also have the same value location, because a value elsewhere
+    /// may be corrupt or discarded.
     /// </summary>
     public static bool CanShare(KeyVersion known, KeyVersion restored) =>
         known.Older is null && known.Crc == restored.Crc
@@ -36,7 +40,8 @@ internal sealed class ValueImport(ValueStore? values, KeyIndexRoot? current)
         && (known.ModRevision, known.CreateRevision, known.Version, known.Lease, known.ValueLength)
         == (restored.ModRevision, restored.CreateRevision, restored.Version, restored.Lease, restored.ValueLength);
 
-    /// <exception cref="DiskFullException">The disk has no room for the value.</exception>
+    /// <summary>Queues a large value for writing to a value file.</summary>
+    /// <exception cref="DiskFullException">The disk has no space for the value.</exception>
     public void Add(KeyVersion version)
     {
         if (values is null || version.ValueLength < MinDiskBytes || version.Reference is not null) return;
@@ -44,7 +49,7 @@ internal sealed class ValueImport(ValueStore? values, KeyIndexRoot? current)
         if ((_batchBytes += version.ValueLength) >= values.Options.BatchBytes) Write();
     }
 
-    /// <summary>Writes and flushes the rest.</summary>
+    /// <summary>Writes the remaining values and flushes the file.</summary>
     public void Complete()
     {
         Write();

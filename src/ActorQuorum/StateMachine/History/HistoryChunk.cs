@@ -1,6 +1,9 @@
 namespace ActorQuorum.StateMachine.History;
 
-/// <summary>A node of the linked list in <see cref="KeyHistory"/>. One thread writes, and any thread can read.</summary>
+/// <summary>
+/// A fixed-size block of key versions in revision order. <see cref="KeyHistory"/>, the store's change log, is a linked list of these
+/// blocks. One thread writes, and any thread can read.
+/// </summary>
 internal sealed class HistoryChunk(HistoryChunk? previous, long firstRevision, long precedingBytes)
 {
     public const int Length = 1024;
@@ -17,7 +20,9 @@ internal sealed class HistoryChunk(HistoryChunk? previous, long firstRevision, l
     /// <summary>The versions, in revision order. An element is set to null when its version is removed.</summary>
     public KeyVersion?[] Versions { get; } = new KeyVersion?[Length];
 
-    /// <summary>Whether all versions belong to journals. It is final once there is a next chunk.</summary>
+    /// <summary>
+    /// Whether all versions belong to keys of the Akka.Persistence journal. The value is final once there is a next chunk.
+    /// </summary>
     public bool HasOnlyJournals { get; set; } = true;
 
     /// <summary>The number of versions, including removed versions.</summary>

@@ -3,11 +3,12 @@ using ActorQuorum.Commands;
 namespace ActorQuorum.StateMachine.History;
 
 /// <summary>
-/// The oldest readable revision of each key. Events need no history, so the keys of Akka.Persistence are compacted further than the
-/// others. Deleted events then free their space while the rest of the store keeps its history.
+/// The low watermark of MVCC compaction: the oldest readable revision, which depends on the key. Journal events need no version history, so
+/// the keys of Akka.Persistence are compacted further than the others. Deleted events then free their space while the rest of the store
+/// keeps its history.
 /// </summary>
 /// <param name="All">The compacted revision of the store.</param>
-/// <param name="Journals">The compacted revision of the keys below <see cref="JournalRoot"/>, or zero.</param>
+/// <param name="Journals">The compaction revision of the keys with the prefix <see cref="JournalRoot"/>, or zero.</param>
 internal readonly record struct Horizon(long All, long Journals = 0)
 {
     public static ReadOnlySpan<byte> JournalRoot => "akka-persistence/"u8;
@@ -27,7 +28,8 @@ internal readonly record struct Horizon(long All, long Journals = 0)
     public long For(in KeyInterval keys) => Journals > 0 && keys.Contains(JournalRoot) ? Highest : For(keys.Start.Span);
 }
 
+/// <summary>The compaction state of the Akka.Persistence journals' keys.</summary>
 /// <param name="Compacted">See <see cref="Horizon.Journals"/>.</param>
-/// <param name="LastChange">The last revision that has changed one of their keys, or zero. It tells a leader to compact.</param>
+/// <param name="LastChange">The last revision that changed a journal key, or zero. The leader uses it to decide when to compact.</param>
 /// <param name="LastDelete">The newest revision whose deletes the compaction may have dropped.</param>
 internal readonly record struct JournalHistory(long Compacted, long LastChange, long LastDelete);

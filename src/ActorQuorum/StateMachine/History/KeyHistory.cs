@@ -1,18 +1,26 @@
 namespace ActorQuorum.StateMachine.History;
 
 /// <summary>
-/// The versions of all keys, ordered by revision and then by key. A key has at most one version per revision. Watches use the history to
-/// find changes, and compaction uses it to find obsolete versions. One thread writes, and any thread can read.
+/// The change log of the in-memory part of the index: the versions of all keys, ordered by revision and then by key. A key has at most one
+/// version per revision. Watches use the history to find changes, and compaction uses it to find obsolete versions. One thread writes, and
+/// any thread can read.
 /// </summary>
+/// <remarks>
+/// New versions stay pending until <see cref="Close()"/> publishes their revision atomically. Compaction removes versions from the front.
+/// The keys of Akka.Persistence journals are compacted further than the others, so their versions are replaced in place by blank
+/// placeholders, which readers skip.
+/// </remarks>
 internal sealed class KeyHistory
 {
     /// <summary>The approximate size of a version, excluding its key and value.</summary>
     private const int VersionBytes = 100;
 
-    /// <summary>The most that the two rows of a version usually take in an index file, besides its key and its value.</summary>
+    /// <summary>
+    /// A typical upper bound for the overhead of a version in an SSTable, which stores one row by key and one by revision.
+    /// </summary>
     private const int RowBytes = 48;
 
-    /// <summary>A larger value is in a value file.</summary>
+    /// <summary>A larger value is stored in a separate value file, not in its row.</summary>
     private const int MaxRowValueBytes = 64;
 
     private static readonly byte[] s_blankKey = [0];
@@ -28,7 +36,9 @@ internal sealed class KeyHistory
     private HistoryChunk _recent;
     private int _removedCount;
 
-    /// <summary>The progress of <see cref="TryTakeJournal"/>. The reader is null when it has passed the revision.</summary>
+    /// <summary>
+    /// The progress of <see cref="TryTakeJournal"/>: the target revision, and a reader that is null once that revision has been passed.
+    /// </summary>
     private (long Revision, Reader? Reader) _journals;
     private long _addedBytes;
     private long _revision = 1;
@@ -49,10 +59,10 @@ internal sealed class KeyHistory
         (_revision, _oldest) = (revision, oldest);
     }
 
-    /// <summary>The changes up to this revision are in older runs of the index. Zero if there are none.</summary>
+    /// <summary>The changes up to this revision are in older layers of the LSM tree. Zero if there are none.</summary>
     public long Start { get; init; }
 
-    /// <summary>About the most room that the versions would take in index files. Those store a key twice for each version.</summary>
+    /// <summary>An approximate upper bound for the size of the versions in SSTables, which store the key twice for each version.</summary>
     public long WrittenBytes { get; private set; }
 
     /// <summary>The versions of the revision in progress.</summary>
@@ -206,10 +216,11 @@ internal sealed class KeyHistory
     }
 
     /// <summary>
-    /// Visits the next version up to the journals' compacted revision, and removes it if it is a journal's and older than that.
+    /// Visits the next version up to the journals' compaction revision, and removes it if it belongs to a journal key and is older than
+    /// that revision.
     /// </summary>
-    /// <param name="compacted">That revision.</param>
-    /// <param name="version">Null for any other key.</param>
+    /// <param name="compacted">The journals' compaction revision.</param>
+    /// <param name="version">The visited version, or null if it does not belong to a journal key.</param>
     /// <returns>False if no version is left.</returns>
     public bool TryTakeJournal(long compacted, out KeyVersion? version)
     {
@@ -238,7 +249,7 @@ internal sealed class KeyHistory
     {
         if (_isInOrder) return;
 
-        // A txn can change a key several times. Only its last version stays, which is not the predecessor of another one.
+        // A txn can change a key several times. Sort its last version (the one with the most predecessors) first, and keep only that.
         _pending.Sort(static (left, right) =>
             left.Key.AsSpan().SequenceCompareTo(right.Key) is not 0 and var order ? order : GetDepth(right).CompareTo(GetDepth(left)));
         var kept = 0;
@@ -314,7 +325,7 @@ internal sealed class KeyHistory
             return false;
         }
 
-        /// <summary>Skips the chunks that have only versions of journals.</summary>
+        /// <summary>Skips the chunks that contain only versions of journal keys.</summary>
         public void SkipJournals()
         {
             while (_chunk.Next is { } next && _chunk.HasOnlyJournals)
@@ -324,7 +335,10 @@ internal sealed class KeyHistory
             }
         }
 
-        /// <summary>Also skips the versions that a compaction has removed. Only for the writing thread.</summary>
+        /// <summary>
+        /// Like <see cref="MoveNext"/>, but skips versions that a compaction has removed instead of stopping. Only the writing thread may
+        /// call it.
+        /// </summary>
         public bool MoveNextKept()
         {
             for (; !MoveNext(); _next++)
@@ -333,7 +347,10 @@ internal sealed class KeyHistory
             return true;
         }
 
-        /// <summary>Replaces the current version by one that keeps the order of revisions. One serves a whole revision.</summary>
+        /// <summary>
+        /// Replaces the current version with a placeholder of the same revision, which keeps the chunk searchable. Adjacent placeholders of
+        /// one revision share an object.
+        /// </summary>
         public readonly void Blank() => Volatile.Write(
             ref _chunk.Versions[_next - 1],
             _next > 1 && _chunk.Versions[_next - 2] is { } before && IsBlank(before) && before.ModRevision == Current.ModRevision

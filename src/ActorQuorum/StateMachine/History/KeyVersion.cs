@@ -4,21 +4,24 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.StateMachine.History;
 
 /// <summary>
-/// The state of a key after a change. Each version points to its predecessor, so a key's history is a linked list from newest to oldest.
-/// A version is immutable, except that its value can move, and that a compaction sets <see cref="Older"/> to null. A reader on another
-/// thread must check <see cref="CompactedRevision"/> after walking the list, in case a compaction cut the list short.
+/// One MVCC version of a key: its value and etcd metadata after a change. Each version points to its predecessor, so a key's history is a
+/// linked list from newest to oldest. A version is immutable, except that its value can move to disk, and that a compaction sets
+/// <see cref="Older"/> to null. A reader on another thread must check <see cref="CompactedRevision"/> after walking the list, in case a
+/// compaction cut the list short.
 /// </summary>
 internal sealed class KeyVersion : StoredValue
 {
     private const int BatchLength = 64;
 
-    /// <summary>This thread's unused objects, linked through <see cref="_older"/>.</summary>
+    /// <summary>This thread's preallocated objects, linked through <see cref="_older"/>.</summary>
     [ThreadStatic]
     private static KeyVersion? s_unused;
 
     private KeyVersion? _older;
 
-    /// <summary>A field of a struct type would be aligned, and add eight bytes to each version.</summary>
+    /// <summary>
+    /// The encoded <see cref="Replaced"/> value. A struct-typed field would be aligned, and add eight bytes to each version.
+    /// </summary>
     private int _replacedCode;
 
     private KeyVersion() => Key = [];
@@ -47,7 +50,7 @@ internal sealed class KeyVersion : StoredValue
     /// <summary>The lease that the key belongs to; zero for none, and for a tombstone.</summary>
     public long Lease { get; private set; }
 
-    /// <summary>The version before this one; null if there is none, if it was dropped, or if it is in an index file.</summary>
+    /// <summary>The previous version; null if there is none, if it was compacted, or if it is in an SSTable.</summary>
     public KeyVersion? Older => Volatile.Read(ref _older);
 
     /// <summary>The live version before this revision; null if the key did not exist, or if that version was dropped.</summary>
@@ -56,20 +59,26 @@ internal sealed class KeyVersion : StoredValue
     /// <summary>Whether the key exists at this version. False for a tombstone.</summary>
     public bool IsLive => Version > 0;
 
-    /// <summary>Whether the key is live in the runs of the index that are older than this version's run.</summary>
+    /// <summary>Whether the key is live in the LSM layers below this version's layer, so that this version shadows it.</summary>
     public bool CoversLive { get; set; }
 
-    /// <summary>Whether this version is a head, if it is the key's newest one in its run.</summary>
+    /// <summary>
+    /// Whether this version, as the key's newest in its LSM layer, matters to a read of the current state: it is live, or it is a tombstone
+    /// that shadows a live version below. Such a version is called a head.
+    /// </summary>
     public bool IsHead => IsLive || CoversLive;
 
-    /// <summary>The version that this one replaced. In an index file, only a key's oldest version knows it.</summary>
+    /// <summary>Describes the version that this one replaced. In an SSTable, only a key's oldest version stores this.</summary>
     public Replaced Replaced
     {
         get => new(_replacedCode);
         set => _replacedCode = value.Code;
     }
 
-    /// <summary>The position in a series of keys in one tree, up to a limit. The index uses it to save searches.</summary>
+    /// <summary>
+    /// The position of this key in a series of ascending inserts with one prefix, up to a limit. <see cref="TreeEdit"/> uses it to avoid
+    /// searching older layers.
+    /// </summary>
     public byte SeriesLength { get; set; }
 
     protected override int OwnerHash => ModRevision.GetHashCode() ^ (int)Crc32C.Append(0, Key);
@@ -105,7 +114,10 @@ internal sealed class KeyVersion : StoredValue
         Replaced = Replaced.Of(older);
     }
 
-    /// <summary>Makes this the oldest version of its run, above a live version. Call this before other threads can see it.</summary>
+    /// <summary>
+    /// Makes this the key's oldest version in its layer, shadowing a live version in an older layer. Call this before other threads can see
+    /// it.
+    /// </summary>
     public void Cover(KeyVersion below)
     {
         _older = null;
@@ -113,7 +125,7 @@ internal sealed class KeyVersion : StoredValue
         Replaced = Replaced.Of(below);
     }
 
-    /// <summary>Returns a copy that knows its predecessor in an older run.</summary>
+    /// <summary>Returns a copy that is linked to its predecessor from an older layer.</summary>
     public KeyVersion WithOlder(KeyVersion older) => new(this, ModRevision, Version, Lease, older);
 
     public bool HasKey(byte[]? key) => ReferenceEquals(Key, key) || (key is not null && Key.AsSpan().SequenceEqual(key));
@@ -133,7 +145,7 @@ internal sealed class KeyVersion : StoredValue
         return version;
     }
 
-    /// <summary>Lists this version and its predecessors, as long as they have a revision.</summary>
+    /// <summary>Lists this version and its predecessors, for as long as their revision is <paramref name="revision"/>.</summary>
     public IEnumerable<KeyVersion> ListOf(long revision)
     {
         for (var version = this; version?.ModRevision == revision; version = version.Older) yield return version;
@@ -142,8 +154,8 @@ internal sealed class KeyVersion : StoredValue
     public void DropOlder() => Volatile.Write(ref _older, null);
 
     /// <summary>
-    /// Versions are allocated side by side, because they outlive the requests around them. The collector moves adjacent objects as one
-    /// block, which is much faster than moving each alone. No object is used twice.
+    /// Returns a preallocated object. Versions are allocated in batches because they outlive the requests around them, and the garbage
+    /// collector moves adjacent objects as one block, which is much faster. Objects are never reused.
     /// </summary>
     private static KeyVersion TakeUnused()
     {

@@ -1,6 +1,9 @@
 namespace ActorQuorum.StateMachine.History;
 
-/// <summary>A jump of the revision or the term, past all numbers that an earlier cluster may have used.</summary>
+/// <summary>
+/// A forward jump of the store's revision or the Raft term after a restore, past all numbers that the original cluster may have used. It
+/// keeps revisions and terms from being issued twice.
+/// </summary>
 /// <param name="Target">The new number, if it leaves a gap after the current one.</param>
 /// <param name="Fallback">The amount to add otherwise. It is at least 2.</param>
 internal readonly record struct NumberSkip(long Target, long Fallback)
@@ -8,12 +11,14 @@ internal readonly record struct NumberSkip(long Target, long Fallback)
     private const long MarkMask = 0xFFFF;
     private const long MoveMark = 0xC0B1;
 
-    /// <summary>Whether a target or an amount comes from <see cref="MarkAsMove"/>. One in 65,536 others matches by chance.</summary>
+    /// <summary>
+    /// Whether a number has the low 16 bits that <see cref="MarkAsMove"/> sets. One in 65,536 other numbers matches by chance.
+    /// </summary>
     public static bool HasMoveMark(long number) => (number & MarkMask) == MoveMark;
 
     /// <summary>
-    /// Rounds both numbers up to a value which shows that the files may merely have been moved. The mark is part of the numbers, because
-    /// members of every release store those.
+    /// Rounds both numbers up so that their low 16 bits indicate that the data directory may only have been moved, without losing writes.
+    /// The marker is encoded in the numbers because members of every release store those.
     /// </summary>
     public NumberSkip MarkAsMove() => new(Target == 0 ? 0 : AddMark(Target), AddMark(Fallback));
 

@@ -1,8 +1,11 @@
 namespace ActorQuorum.StateMachine.History;
 
-/// <summary>Picks the versions that a read can see, from a sequence in which each key's versions go from newest to oldest.</summary>
+/// <summary>
+/// Filters out the versions that no read can see, because they are compacted or too new. It is used when versions are copied or hashed, and
+/// expects them grouped by key, newest first.
+/// </summary>
 /// <param name="horizon">The oldest readable revision.</param>
-/// <param name="revision">The newest one.</param>
+/// <param name="revision">The newest revision to accept.</param>
 internal sealed class ReadableVersions(Horizon horizon, long revision = long.MaxValue)
 {
     private byte[]? _key;

@@ -1,7 +1,10 @@
 namespace ActorQuorum.StateMachine.History;
 
-/// <summary>Describes the live version that another one has replaced, so that the size of the history needs no search.</summary>
-/// <param name="Code">Zero for none. Otherwise twice the value's length, plus two, plus one for a lease.</param>
+/// <summary>
+/// A compact description of the live version that a <see cref="KeyVersion"/> replaced: its value length and whether it had a lease. It lets
+/// the index compute the size of its history without looking up the old version.
+/// </summary>
+/// <param name="Code">Zero if no live version was replaced. Otherwise <c>2 * (value length + 1)</c>, plus one if it had a lease.</param>
 internal readonly record struct Replaced(int Code)
 {
     public bool IsLive => Code > 0;

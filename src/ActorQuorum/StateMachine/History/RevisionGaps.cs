@@ -13,7 +13,10 @@ internal readonly record struct RevisionGap(long Before, long After)
     public bool MayBeMove => NumberSkip.HasMoveMark(After) || NumberSkip.HasMoveMark(After - Before);
 }
 
-/// <summary>The gaps in a store's revisions, oldest first (docs/reference/key-value-store.md, "Skipped revisions"). Immutable.</summary>
+/// <summary>
+/// The immutable list of revision ranges that the store has skipped after restores, oldest first. Watches and compactions consult it,
+/// because a revision in a gap may refer to history that was lost.
+/// </summary>
 internal sealed class RevisionGaps
 {
     public const int MaxCount = 64;
@@ -62,8 +65,8 @@ internal sealed class RevisionGaps
     public bool Contains(long revision) => RoundUp(revision) != revision;
 
     /// <summary>
-    /// Whether a watch from this revision must end. After a move, every watch that had caught up resumes at the first skipped revision,
-    /// and continues.
+    /// Whether a watch that starts at this revision must be canceled. If the data directory was only moved, a watch that had caught up
+    /// resumes at the first skipped revision, and may continue.
     /// </summary>
     public bool InvalidatesWatchFrom(long revision)
     {

@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.StateMachine.History;
 
 /// <summary>
-/// Puts the versions of a snapshot into the order of the history. A restart sorts millions of them, so this is a radix sort, which
-/// takes linear time and keeps the order of the keys within a revision.
+/// Sorts the key versions from a snapshot by revision, so that <see cref="KeyIndexBuilder"/> can rebuild the <see cref="KeyHistory"/>. A
+/// restart sorts millions of them, so this is an LSD radix sort, which takes linear time and keeps the order of the keys within a revision.
 /// </summary>
 internal static class RevisionSort
 {

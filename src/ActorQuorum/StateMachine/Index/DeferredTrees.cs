@@ -3,20 +3,24 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
-/// <summary>
-/// Lets an index go on editing its nodes after a freeze. A journal adds a key to another leaf for each event, and most frozen roots are
-/// never read, so copying those leaves would be wasted. The first reader of a deferred root builds its own tree instead: it adds the
-/// versions in the history to the last tree that was really frozen. This needs a history that no compaction cuts.
-/// </summary>
+/// <summary>An optimization of the <see cref="KeyIndex"/> that builds read snapshots of its copy-on-write B+tree lazily.</summary>
+/// <remarks>
+/// Normally, freezing the tree for readers forces later writes to copy each node that they touch. A journal adds a key to a different leaf
+/// for each event, and most frozen roots are never read, so those copies would be wasted. While such inserts arrive, the index keeps
+/// editing its nodes in place and hands out a deferred root instead. The first reader of that root builds its own tree, by replaying the
+/// history on top of the last tree that was really frozen. This requires a history that compaction does not truncate.
+/// </remarks>
 internal sealed class DeferredTrees
 {
-    /// <summary>The most versions that a reader must add.</summary>
+    /// <summary>The maximum number of versions that a reader must replay.</summary>
     private const int MaxVersions = 8192;
 
-    /// <summary>After a read, nothing is deferred for this many versions. So steady readers rarely build a tree.</summary>
+    /// <summary>
+    /// After a deferred root has been read, deferring pauses for this many versions, so that frequent readers rarely have to build a tree.
+    /// </summary>
     private const int PauseVersions = 4 * MaxVersions;
 
-    /// <summary>The size of a leaf. Each added version can copy one.</summary>
+    /// <summary>The memory size of a leaf. Each replayed version can copy one leaf.</summary>
     private const int LeafBytes = 600;
 
     private Frozen _last;
@@ -30,7 +34,7 @@ internal sealed class DeferredTrees
 
     public void OnPutInSeries() => _hasSeries = true;
 
-    /// <summary>Returns the tree of the history's last revision. If it is null, the caller must freeze the root.</summary>
+    /// <summary>Returns a lazily built tree for the history's last revision, or null if the caller must really freeze the root.</summary>
     public Lazy<IndexNode>? TryDefer(IndexNode root, KeyHistory history, long versionsWritten)
     {
         if (_wasRead)
@@ -55,7 +59,8 @@ internal sealed class DeferredTrees
     {
         _wasRead = true;
 
-        // No node of the frozen tree has this edition, even if a revert has put an earlier reader's nodes into the index.
+        // A negative generation forces copying, because no node of the frozen tree has it, even if a revert has put an earlier reader's
+        // nodes into the index.
         var edition = -revision;
         var root = start.Root;
         var reader = start.History.ReadFrom(start.Revision + 1);

@@ -6,11 +6,13 @@ using ActorQuorum.StateMachine.Runs;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// Reads the versions of keys. Ranges, puts, deletes and transactions use the index through this interface and <see cref="IKeyIndex"/>.
+/// Read access to the MVCC key index, which maps each key to its versions. Ranges, puts, deletes and transactions use the index through
+/// this interface and <see cref="IKeyIndex"/>.
 /// </summary>
 /// <remarks>
-/// Results depend on the content alone, and not on where it is stored. The caller must not ask for a compacted revision. A method that
-/// cannot read a file, or must not (<see cref="DiskReads"/>), throws <see cref="ValueUnavailableException"/>.
+/// Results depend only on the content, and not on whether it is in memory or in SSTables. The caller must not request a compacted revision.
+/// A method throws <see cref="ValueUnavailableException"/> if a file is unreadable, or if it needs the disk while <see cref="DiskReads"/>
+/// forbids that.
 /// </remarks>
 internal interface IKeyReader
 {
@@ -24,7 +26,7 @@ internal interface IKeyReader
 
     LeaseTable Leases { get; }
 
-    /// <summary>Returns the most memory that a version takes only because it has been read.</summary>
+    /// <summary>Returns an upper bound for the memory that a version occupies because it was loaded from disk.</summary>
     long MeasureLoaded(KeyVersion version);
 
     bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found);
@@ -35,54 +37,74 @@ internal interface IKeyReader
     /// <summary>Counts keys without visiting them.</summary>
     int Count(KeyInterval interval);
 
-    /// <summary>Fills a buffer with the first keys of a range, and returns their number. Null if the keys are very long.</summary>
+    /// <summary>Fills a buffer with the first keys of a range, and returns their number, or null if the keys are very long.</summary>
     int? TryListFirst(KeyInterval interval, Span<KeyVersion> found);
 
     /// <summary>Counts the keys at an old revision. Returns null if a scan is cheaper. No revision may be in progress.</summary>
     int? TryCount(KeyInterval interval, long revision);
 
-    /// <summary>Lists the keys that existed at a revision, in ascending order. An edit ends the scan of an index.</summary>
+    /// <summary>Lists the keys that existed at a revision, in ascending order. Editing the index invalidates the scan.</summary>
     LiveKeys Scan(KeyInterval interval, long revision = Newest);
 
-    /// <summary>Lists all versions by key, newest first. Those of the first key begin at a revision. Some can be compacted.</summary>
+    /// <summary>
+    /// Lists all versions in key order, newest first within a key. For the key <paramref name="from"/>, versions newer than
+    /// <paramref name="revision"/> are skipped. Compacted versions may be included.
+    /// </summary>
     IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = Newest);
 
     /// <summary>Returns the first key of a lease at or after a key, or null.</summary>
     /// <param name="lease">The lease.</param>
     /// <param name="from">The lowest key.</param>
-    /// <param name="isHarmless">The search may end at such a key even if it has left the lease. It then skips many deleted keys.</param>
+    /// <param name="isHarmless">
+    /// Returns true for keys that the caller accepts even if they no longer belong to the lease, which lets the search skip many deleted
+    /// keys.
+    /// </param>
     byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isHarmless);
 }
 
-/// <summary>Edits the revision in progress. One thread may use it. Reads see each edit, and an edit that throws has no effect.</summary>
+/// <summary>
+/// Write access to the MVCC key index, for a single thread. Edits belong to the revision in progress and are immediately visible to reads
+/// through this interface. An edit that throws has no effect.
+/// </summary>
 internal interface IKeyIndex : IKeyReader
 {
-    /// <summary>Returns the previous version, or null. Mark a put as final only outside a fork, and if it will not be reverted.</summary>
+    /// <summary>
+    /// Puts a key and returns its previous version, or null. Set <paramref name="isFinal"/>, which allows an in-place update, only if this
+    /// index is not a fork and the put will not be reverted.
+    /// </summary>
     KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false);
 
-    /// <summary>Returns room for values of these lengths. Fill it, and put the values in this revision.</summary>
+    /// <summary>Allocates buffers for values of these lengths. Fill them, and put them in the current revision.</summary>
     Memory<byte>[] AllocateValues(List<int> lengths);
 
     /// <summary>Puts a value from <see cref="AllocateValues"/>.</summary>
     void PutAllocated(ReadOnlySpan<byte> key, Memory<byte> value, long revision);
 
-    /// <summary>Puts a key that is usually the highest one with its prefix. It copies neither the key nor the value.</summary>
-    /// <remarks>The prefix of one series must not begin with that of another, and must have a byte below 255.</remarks>
+    /// <summary>
+    /// Puts a key that is usually the highest with its prefix, such as a journal event, which allows a faster insert. Neither the key nor
+    /// the value is copied.
+    /// </summary>
+    /// <remarks>No series' prefix may begin with that of another series, and each must contain a byte below 255.</remarks>
     void PutInSeries(byte[] key, int prefixLength, Memory<byte> value, long revision);
 
     /// <summary>Puts a key, and raises its <see cref="KeyVersion.Version"/> to at least the given one.</summary>
     void PutVersion(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long version);
 
-    /// <summary>Deletes a key, and puts one that keeps its <see cref="KeyVersion.CreateRevision"/>. If this throws, revert.</summary>
+    /// <summary>
+    /// Deletes a key and puts a new key with the same <see cref="KeyVersion.CreateRevision"/>. If this throws, the caller must call
+    /// <see cref="Revert"/>.
+    /// </summary>
     void Rename(KeyVersion current, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision);
 
     /// <summary>Adds a version with the value of the newest one, without reading that value.</summary>
     void KeepValue(KeyVersion current, long revision, long lease);
 
-    /// <summary>Deletes the key that has this newest version.</summary>
+    /// <summary>Deletes a key, given its newest version.</summary>
     void Delete(KeyVersion current, long revision);
 
-    /// <summary>Deletes all keys of a range in constant room, if they are many. Otherwise it returns false, and changes nothing.</summary>
+    /// <summary>
+    /// Deletes a large range with a single range tombstone. If the range is too small for that, it returns false and changes nothing.
+    /// </summary>
     bool TryRemove(KeyInterval interval, int count, long revision);
 
     /// <summary>Returns a view that no edit changes. Any thread can read it. No revision may be in progress.</summary>

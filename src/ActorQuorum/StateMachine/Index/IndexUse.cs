@@ -3,8 +3,8 @@ using ActorQuorum.StateMachine.Runs;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// Estimates how the bytes in the index files divide. It scales the sizes of the content by the real size of the files, because a version
-/// can take a tenth of its counted size there, or ten times as much.
+/// Estimates how many bytes of the SSTables are history and how many are garbage, to decide whether a compaction or a merge is worthwhile.
+/// The logical sizes are scaled by the real file sizes, because a version can take from a tenth to ten times its logical size on disk.
 /// </summary>
 /// <param name="HistoryBytes">The part that a compaction would turn into garbage.</param>
 /// <param name="GarbageBytes">The part that a merge of all files would free.</param>
@@ -39,7 +39,7 @@ internal readonly record struct IndexUse(long HistoryBytes, long GarbageBytes)
         long Scale(long contentBytes) => (long)(versionBytes * Math.Clamp((double)contentBytes / Math.Max(1, inFiles), 0, 1));
     }
 
-    /// <summary>It assumes that the revisions of a run have equal sizes.</summary>
+    /// <summary>Estimates the fraction of a run's changes that are compacted, assuming that all its revisions have the same size.</summary>
     private static double GetCompactedShare(FileRun run, long oldest) =>
         oldest <= run.FirstChange ? 0 : Math.Min(1, (oldest - run.FirstChange) / (run.LastRevision - run.FirstChange + 1.0));
 }

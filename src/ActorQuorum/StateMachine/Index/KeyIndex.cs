@@ -8,10 +8,16 @@ using ActorQuorum.StateMachine.Runs;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// The key index: a copy-on-write B+tree with the recent changes, on top of immutable <see cref="IKeyRun"/>s with the older ones. A small
-/// index has only the tree. A frozen root keeps its view, and a node is copied at most once between two freezes. Only one thread may edit
-/// the index. An edit that cannot read an index file throws, and changes nothing.
+/// The store's MVCC key index, organized as an LSM tree. Recent changes are in the memtable, a copy-on-write B+tree (called "the tree"
+/// below). Older changes are in immutable layers: frozen memtables, sorted runs of SSTables and range tombstones. A small store has only
+/// the tree.
 /// </summary>
+/// <remarks>
+/// <see cref="Freeze()"/> gives readers an immutable root and starts a new generation, so each node is copied at most once between two
+/// freezes. <see cref="Fork"/> and <see cref="Adopt"/> let an expensive write run on another thread. <see cref="Seal"/> turns the tree into
+/// a layer that the next snapshot flushes, and <see cref="Replace"/> installs the result of a flush or a merge (LSM compaction). Only one
+/// thread may edit the index. An edit that cannot read an SSTable throws and changes nothing.
+/// </remarks>
 internal sealed class KeyIndex : IKeyIndex
 {
     private readonly DeferredTrees _deferred = new();
@@ -20,7 +26,8 @@ internal sealed class KeyIndex : IKeyIndex
     private int _live;
     private StoredBytes _treeBytes;
 
-    // A fork's origin, the limits for its removals, and whether its revision has left the tree.
+    // Only in a fork: the index that it was forked from, the options for range tombstones, and whether a range tombstone has forced its
+    // pending revision into the older layers.
     private KeyIndexRoot _parent;
     private ValueStoreOptions? _removals;
     private bool _hasSealed;
@@ -50,7 +57,7 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>The changes in the tree.</summary>
     public KeyHistory History { get; private set; } = new();
 
-    /// <summary>The runs below the tree. After the first run is added, the set is never empty.</summary>
+    /// <summary>The LSM layers below the tree. Once a layer has been added, the set is never empty again.</summary>
     public RunSet Older { get; private set; } = RunSet.Empty;
 
     /// <inheritdoc cref="KeyIndexRoot.HasFiles"/>
@@ -67,7 +74,9 @@ internal sealed class KeyIndex : IKeyIndex
 
     public JournalHistory Journals { get; set; }
 
-    /// <summary>The new versions whose values belong on the disk. The store takes them once readers can see them.</summary>
+    /// <summary>
+    /// The new versions whose values must be written to value files. The store collects them once they are visible to readers.
+    /// </summary>
     public List<KeyVersion> Unwritten { get; } = [];
 
     /// <summary>The current root, valid only until the next edit. Use <see cref="Freeze"/> to get an immutable root.</summary>
@@ -108,10 +117,13 @@ internal sealed class KeyIndex : IKeyIndex
 
     IKeyReader IKeyIndex.Freeze() => Freeze();
 
-    /// <summary>Returns the current index as a root that never changes. Later edits copy its nodes, unless it is deferred.</summary>
+    /// <summary>
+    /// Returns the current index as an immutable root. Later edits copy its nodes, unless the root is built lazily (see
+    /// <see cref="DeferredTrees"/>).
+    /// </summary>
     public KeyIndexRoot Freeze()
     {
-        // A fork has no final puts, and its history does not know the revision.
+        // A fork cannot hide later puts by revision, because its history does not know the current one. It makes no in-place puts anyway.
         var isByRevision = HasFiles && _parent.Node is null;
         var deferred = isByRevision ? _deferred.TryDefer(_root, History, VersionsWritten) : null;
         if (deferred is null) _edition++;
@@ -128,7 +140,9 @@ internal sealed class KeyIndex : IKeyIndex
     }
 
     /// <summary>Returns a copy that another thread can edit. This index must not change while the copy is in use.</summary>
-    /// <param name="removals">The limits for removals. Without them, or without runs, each deleted key gets a tombstone.</param>
+    /// <param name="removals">
+    /// The thresholds for range tombstones. If it is null, or if there are no older layers, each deleted key gets its own tombstone.
+    /// </param>
     public KeyIndex Fork(ValueStoreOptions? removals = null)
     {
         _edition++;
@@ -139,13 +153,16 @@ internal sealed class KeyIndex : IKeyIndex
         };
     }
 
-    /// <summary>Like <see cref="Fork"/>, but from a frozen root and on any thread. No index can take over the edits.</summary>
+    /// <summary>
+    /// Like <see cref="Fork"/>, but starts from a frozen root and can be called on any thread. Its edits cannot be adopted.
+    /// </summary>
     public static KeyIndex CreateDraft(KeyIndexRoot frozen)
     {
         var draft = new KeyIndex { _parent = frozen };
         draft.TakeOver(frozen);
 
-        // The store can put newer versions into the frozen leaves. A run hides them, but a copied leaf would not.
+        // Start a new tree above the frozen one, because the store can put newer versions into the frozen leaves in place. Reading them as
+        // a layer hides those versions, but a copied leaf would not.
         draft.StartTree(frozen.Runs);
         return draft;
     }
@@ -168,7 +185,10 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>Returns the live version of a key in the older runs, or null if there is none, or if the tree has the key.</summary>
     public KeyVersion? FindBelowTree(ReadOnlySpan<byte> key) => !Older.IsEmpty && _root.Find(key) is null ? Older.FindLive(key) : null;
 
-    /// <summary>Makes a final put that reads no file. <paramref name="below"/> comes from <see cref="FindBelowTree"/>.</summary>
+    /// <summary>
+    /// Puts a key without reading any file. The put cannot be reverted. <paramref name="below"/> is the result of
+    /// <see cref="FindBelowTree"/>.
+    /// </summary>
     public void PutOver(KeyVersion? below, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision) =>
         Apply(new(key, revision, _edition, RunSet.Empty) { Value = value, Previous = below, IsInPlace = HasFiles && below is null });
 
@@ -179,8 +199,8 @@ internal sealed class KeyIndex : IKeyIndex
     }
 
     /// <summary>
-    /// One array is less work for the collector than many. It suits values that leave the memory together: either with their tree, or
-    /// when they are written. Without files, a compaction frees them one by one.
+    /// Allocates one shared array where possible, which is less work for the garbage collector. That suits only values that leave memory
+    /// together, when their tree is flushed or they are written to a value file. Without SSTables, compaction frees values individually.
     /// </summary>
     public Memory<byte>[] AllocateValues(List<int> lengths)
     {
@@ -234,18 +254,18 @@ internal sealed class KeyIndex : IKeyIndex
 
     public void CompactJournals(long revision)
     {
-        // Snapshots of earlier feature levels do not name their last delete.
+        // Snapshots of earlier feature levels do not record their last delete, so the first compaction must assume the worst case.
         Journals = new(revision, Journals.LastChange, Math.Max(Journals.LastDelete, Journals.Compacted == 0 ? revision : 0));
         MeasuredAt = Math.Min(MeasuredAt, History.Oldest - 1);
     }
 
-    /// <summary>Takes a key out of the tree if this tombstone is its only version.</summary>
+    /// <summary>Removes a key from the tree if this tombstone is its only version.</summary>
     public void RemoveDeleted(KeyVersion tombstone)
     {
         if (KeyRemoval.TryRemove(ref _root, tombstone, _edition)) Sizes = Sizes.Without(tombstone);
     }
 
-    /// <summary>Turns the tree into an older run, and starts an empty one. No revision may be in progress.</summary>
+    /// <summary>Freezes the tree as the newest older layer, and starts an empty tree. No revision may be in progress.</summary>
     public void Seal()
     {
         Invariant.Check(History.Pending.Count == 0, "a tree was sealed during a revision");
@@ -261,9 +281,12 @@ internal sealed class KeyIndex : IKeyIndex
         Invariant.Check(_live == Older.NetKeys + _root.Counts.Net, $"the index counts {_live} keys, but its layers have another number");
     }
 
-    /// <summary>Stops counting the versions that were compacted in an earlier root.</summary>
-    /// <param name="root">That root.</param>
-    /// <param name="history">Its <see cref="KeyIndexRoot.MeasureHistory"/>.</param>
+    /// <summary>
+    /// Updates the size of the history from a background measurement, so that compacted versions no longer count. An outdated measurement
+    /// is ignored.
+    /// </summary>
+    /// <param name="root">The root that was measured.</param>
+    /// <param name="history">The result of its <see cref="KeyIndexRoot.MeasureHistory"/>.</param>
     public void SetMeasured(KeyIndexRoot root, StoredBytes history)
     {
         if (Older.IsEmpty || MeasuredAt != root.MeasuredAt || History.Oldest < root.Oldest) return;
@@ -271,7 +294,9 @@ internal sealed class KeyIndex : IKeyIndex
         MeasuredAt = root.Oldest;
     }
 
-    /// <summary>Ends the edits of a fork. Its revision is then wholly in the tree, or wholly in the older layers.</summary>
+    /// <summary>
+    /// Finishes the edits of a fork, so that its revision is either entirely in the tree or entirely in the older layers.
+    /// </summary>
     public void CompleteFork()
     {
         History.SortPending();
@@ -296,7 +321,7 @@ internal sealed class KeyIndex : IKeyIndex
         var addedBytes = Sizes.TotalBytes - _parent.Sizes.TotalBytes;
         if (!RemovalScan.IsWorthIt(Current.Runs.ListLive(keys, leaseId), expectedKeys, addedBytes, _removals)) return false;
 
-        // The deletes of one transaction share a removal, unless the transaction has changed one of their keys in between.
+        // The deletes of one transaction share a range tombstone, unless the transaction has changed one of their keys in between.
         var earlier = lease is null && Older.All[0] is Removal { Lease: 0 } top && top.LastRevision == revision && !HasInTree(keys)
             ? top
             : null;
@@ -319,7 +344,10 @@ internal sealed class KeyIndex : IKeyIndex
     private bool HasInTree(KeyRange keys) =>
         _root.List(keys.From, onlyHeads: false).FirstOrDefault() is { } first && !keys.EndsBefore(first.Key);
 
-    /// <summary>Seals a fork's tree together with its revision in progress. The first such tree has the history of the origin.</summary>
+    /// <summary>
+    /// Freezes a fork's tree, including its pending revision, as an older layer. The first tree that a fork freezes uses the parent's
+    /// history.
+    /// </summary>
     private void SealRevision()
     {
         History.SortPending();

@@ -3,7 +3,10 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
-/// <summary>Bulk-loads a key index from sorted keys: it fills the leaves, then builds the branches bottom-up.</summary>
+/// <summary>
+/// Bulk-loads an in-memory <see cref="KeyIndex"/> from the sorted keys of a snapshot: it fills the B+tree's leaves, then builds the
+/// branches bottom-up.
+/// </summary>
 /// <param name="minDiskBytes">See <see cref="KeySizes.MinDiskBytes"/>.</param>
 internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
 {

@@ -5,15 +5,15 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// A node of the key index. <see cref="KeyIndex.Freeze"/> starts a new edition, unless it defers the tree. Nodes from earlier editions are
-/// shared with views, and change only as <see cref="TreeEdit.IsInPlace"/> allows.
+/// A node of the key index's copy-on-write B+tree. <see cref="KeyIndex.Freeze"/> normally starts a new generation. Nodes of earlier
+/// generations are shared with readers, so they are copied before an edit, except as <see cref="TreeEdit.IsInPlace"/> allows.
 /// </summary>
 internal abstract class IndexNode(long edition)
 {
     /// <summary>The maximum number of slots in a leaf, and of children in a branch.</summary>
     public const int Capacity = 32;
 
-    /// <summary>The edition of the index in which the node was created.</summary>
+    /// <summary>The generation of the index in which the node was created.</summary>
     public long Edition { get; } = edition;
 
     /// <summary>The number of used slots or children.</summary>
@@ -25,11 +25,12 @@ internal abstract class IndexNode(long edition)
     public abstract KeyCounts CountKeys(int count);
 }
 
+/// <summary>The key counts of a subtree.</summary>
 /// <param name="Live">The number of live keys.</param>
-/// <param name="Covering">The number of keys that are live in older runs.</param>
+/// <param name="Covering">The number of keys that shadow a live version in older LSM layers.</param>
 internal readonly record struct KeyCounts(int Live, int Covering)
 {
-    /// <summary>The number that the keys add to the count of the older runs.</summary>
+    /// <summary>The amount by which these keys change the live count of the older layers.</summary>
     public int Net => Live - Covering;
 
     public static KeyCounts operator +(KeyCounts left, KeyCounts right) => new(left.Live + right.Live, left.Covering + right.Covering);
@@ -55,6 +56,7 @@ internal struct IndexTags
     private byte _first;
 }
 
+/// <summary>A branch's entry for one subtree.</summary>
 /// <param name="LowKey">A lower bound for the keys in the subtree. Not used for the first child of a branch.</param>
 /// <param name="Node">The subtree.</param>
 /// <param name="Counts">The keys in the subtree, for counting ranges and skipping deleted keys without visiting it.</param>
@@ -64,7 +66,10 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
 {
     private IndexSlots _slots;
 
-    /// <summary>One byte of each key's hash. The keys are scattered over the heap, so each comparison can miss the CPU's cache.</summary>
+    /// <summary>
+    /// One byte of each key's hash, to avoid most key comparisons. The keys are scattered over the heap, so each comparison can cause a CPU
+    /// cache miss.
+    /// </summary>
     private IndexTags _tags;
 
     public Span<IndexSlot> Slots => ((Span<IndexSlot>)_slots)[..Count];
@@ -121,7 +126,9 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
         return sum;
     }
 
-    /// <summary>Loads all keys and versions into the CPU's cache at once. A scan would wait for each in turn.</summary>
+    /// <summary>
+    /// Touches all keys and versions so that the CPU loads them in parallel, whereas a scan would wait for each cache miss in turn.
+    /// </summary>
     public void Prefetch()
     {
         foreach (ref readonly var slot in Slots) _ = (slot.Key.Length, slot.Newest.Older, slot.Newest.ValueLength);
@@ -171,7 +178,7 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
     private static byte GetTag(ReadOnlySpan<byte> key) => (byte)Crc32C.Append(0, key);
 }
 
-/// <summary>An inner node, with its subtrees in key order. Most copies never get another child, so a copy has no spare room.</summary>
+/// <summary>An inner node, with its subtrees in key order. Most copies never get another child, so a copy has no spare capacity.</summary>
 internal sealed class IndexBranch(long edition) : IndexNode(edition)
 {
     private const int GrowthStep = 4;

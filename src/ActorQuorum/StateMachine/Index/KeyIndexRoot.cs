@@ -6,9 +6,12 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
-/// <summary>The root of the key index, used to find, count and scan keys.</summary>
+/// <summary>
+/// A point-in-time view of the <see cref="KeyIndex"/>, used to find, count and scan keys. It combines the root of the in-memory B+tree (the
+/// memtable, or "the tree") with the older layers of the LSM tree.
+/// </summary>
 /// <remarks>
-/// The answers of a frozen root never change, so any thread can read it. Its nodes can: a later put can appear in a leaf
+/// The results of a frozen root never change, so any thread can read it. Its nodes can change, however: a later put can appear in a leaf
 /// (<see cref="HidesLaterPuts"/>), and the first reader can build the tree (<see cref="Deferred"/>).
 /// </remarks>
 /// <param name="Node">The root node.</param>
@@ -28,7 +31,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     /// <summary>Builds the tree on first use. Null unless the root is deferred. See <see cref="DeferredTrees"/>.</summary>
     public Lazy<IndexNode>? Deferred { get; init; }
 
-    /// <summary>The runs below the tree.</summary>
+    /// <summary>The LSM layers below the tree.</summary>
     public required RunSet Older { get; init; }
 
     public required KeyHistory History { get; init; }
@@ -36,31 +39,42 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     /// <summary>The last complete revision.</summary>
     public long Revision { get; init; }
 
-    /// <summary>A merge can drop what is not visible from this revision on.</summary>
+    /// <summary>
+    /// The oldest revision that must stay readable. A merge (LSM compaction) can drop versions that are not visible at this revision or
+    /// later.
+    /// </summary>
     public long Oldest { get; init; }
 
     public JournalHistory Journals { get; init; }
 
     public Horizon Horizon => new(Oldest, Journals.Compacted);
 
-    /// <summary>With older runs, <see cref="Sizes"/> includes the history after this revision. It follows <see cref="Oldest"/>.</summary>
+    /// <summary>
+    /// With older layers, <see cref="Sizes"/> counts the history after this revision. It lags behind <see cref="Oldest"/> until a
+    /// background measurement catches up.
+    /// </summary>
     public long MeasuredAt { get; init; }
 
     public StoredBytes TreeBytes { get; init; }
 
-    /// <summary>Whether snapshots list the index as files. Only code that writes files or counts their room needs to know.</summary>
+    /// <summary>Whether the index has older layers, so that snapshots refer to SSTables instead of containing the keys.</summary>
     public bool HasFiles => !Older.IsEmpty;
 
-    /// <summary>Whether a later compaction cuts versions off this root. With runs, a merge drops them, and no root changes.</summary>
+    /// <summary>
+    /// Whether a later compaction can remove versions from this root. With older layers it cannot, because merges drop them by writing new
+    /// files.
+    /// </summary>
     public bool LosesCompactedVersions => Older.IsEmpty;
 
-    /// <summary>Whether later puts can appear in the tree.</summary>
+    /// <summary>
+    /// Whether later puts can appear in the tree's leaves, so that reads must skip versions after <see cref="Revision"/>.
+    /// </summary>
     public bool HidesLaterPuts { get; init; }
 
     /// <summary>The older layers have all changes up to this revision, and the tree has the later ones.</summary>
     public long LayersRevision => TreeBytes == default ? Revision : History.Start;
 
-    /// <summary>About the most room that writing the trees to index files takes.</summary>
+    /// <summary>An approximate upper bound for the disk space needed to flush all memtables.</summary>
     public long UnwrittenBytes
     {
         get
@@ -71,11 +85,16 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         }
     }
 
-    /// <summary>The memory of the changes that have arrived since the oldest unwritten tree was sealed. Zero without such a tree.</summary>
+    /// <summary>
+    /// The memory of the changes that have arrived since the oldest unflushed memtable was frozen. Zero if no memtable is waiting to be
+    /// flushed.
+    /// </summary>
     public long WaitingBytes =>
         Older.HasTrees ? TreeBytes.Keys + Older.MemoryBytes - Older.All.Last(static layer => layer is MemoryRun).Bytes.Keys : 0;
 
-    /// <summary>The room that the keys take on a disk: in these files, or in a transfer to another member if that is more.</summary>
+    /// <summary>
+    /// The disk space that the keys need: the size of the SSTables after a flush, or that of a transfer to another member if it is larger.
+    /// </summary>
     public long StoredKeyBytes => Math.Max(Older.UsedBytes + UnwrittenBytes, KeySizes.ToWrittenBytes(Sizes.TotalBytes, Live));
 
     /// <summary>The tree and all layers below it.</summary>
@@ -83,7 +102,9 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
 
     public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) => IsFound(See(Node.Find(key)) ?? Older.Found.Find(key), out found);
 
-    /// <summary>Returns the version of a key in the tree that this root has. See <see cref="TreeEdit.IsInPlace"/>.</summary>
+    /// <summary>
+    /// Given a key's newest version in the tree, returns the version that is visible to this root. See <see cref="TreeEdit.IsInPlace"/>.
+    /// </summary>
     [return: NotNullIfNotNull(nameof(newest))]
     public KeyVersion? See(KeyVersion? newest) => HidesLaterPuts ? newest?.At(Revision) : newest;
 
@@ -117,14 +138,14 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
             hasOlderKey |= scan.Current.Newest.ModRevision <= LayersRevision;
         }
 
-        // A count notes whether the older runs have no key here. The next scans then skip them.
+        // Count is called for its side effect: it caches that the older layers have no key in this range, so later scans skip them.
         if (!hasOlderKey && count < found.Length) Count(interval);
         return count;
     }
 
     public long MeasureLoaded(KeyVersion version) => Older.IsEmpty ? 0 : Sizes.Measure(version, withKey: true).Keys;
 
-    /// <summary>Undoes the later changes, unless there are more changes than keys.</summary>
+    /// <summary>Starts from the current count and undoes the later changes. Returns null if there are more changes than keys.</summary>
     public int? TryCount(KeyInterval interval, long revision)
     {
         if (LosesCompactedVersions) return null;

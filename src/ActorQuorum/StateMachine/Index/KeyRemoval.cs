@@ -3,8 +3,9 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// Removes a deleted key from the index once its tombstone has been compacted. Empty nodes are removed and nearly empty nodes are merged
-/// with a neighbour, so that short-lived keys do not leave a sparse tree. Frozen nodes are copied before they are modified.
+/// Removes a deleted key from the index's copy-on-write B+tree once its tombstone has been compacted. Empty nodes are removed and nearly
+/// empty nodes are merged with a neighbour, so that short-lived keys do not leave a sparse tree. Nodes of an earlier generation are shared
+/// with readers, so they are copied before they are modified.
 /// </summary>
 internal static class KeyRemoval
 {

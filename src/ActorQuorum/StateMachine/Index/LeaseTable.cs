@@ -7,7 +7,7 @@ namespace ActorQuorum.StateMachine.Index;
 /// <summary>A lease. Its keys are deleted when it expires or is revoked. The id is never zero, but can be negative.</summary>
 internal sealed record Lease(long Id, long TtlSeconds, int KeyCount)
 {
-    /// <summary>The time that a new leader gives this lease; zero for the full time to live.</summary>
+    /// <summary>The remaining time that a new leader gives this lease; zero for the full TTL.</summary>
     public long RemainingMilliseconds { get; init; }
 
     public long TtlMilliseconds => TtlSeconds * TimeSpan.MillisecondsPerSecond;
@@ -28,7 +28,9 @@ internal sealed class LeaseTable
     private static readonly ImmutableSortedSet<byte[]> s_noKeys = ImmutableSortedSet.Create<byte[]>(KeyOrder.Instance);
     private readonly ImmutableSortedDictionary<long, Lease> _leases;
 
-    /// <summary>The keys that were attached in the index's tree. Older runs list the others.</summary>
+    /// <summary>
+    /// For each lease, the keys that were attached in the current memtable ("recent" keys). The older LSM layers list the other keys.
+    /// </summary>
     private readonly KeysByLease _recent;
 
     private LeaseTable(ImmutableSortedDictionary<long, Lease> leases, KeysByLease recent)
@@ -57,10 +59,10 @@ internal sealed class LeaseTable
         return Enumerable.Range(first, keys.Count - first).Select(next => keys[next]);
     }
 
-    /// <summary>Whether the older runs have none of a lease's keys.</summary>
+    /// <summary>Whether all keys of a lease are in the memtable, so that older layers need not be searched.</summary>
     public bool HasOnlyRecent(Lease lease) => _recent.GetValueOrDefault(lease.Id, s_noKeys).Count == lease.KeyCount;
 
-    /// <summary>Lowers the counts of leases by the keys that they have lost in the older runs.</summary>
+    /// <summary>Lowers the key counts of leases by the number of keys that a range delete has removed from the older layers.</summary>
     public LeaseTable WithoutKeys(IReadOnlyDictionary<long, int> keysByLease)
     {
         var leases = _leases.ToBuilder();

@@ -6,8 +6,9 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// Scans the keys that were live at a revision. A scan at the newest revision skips deleted ranges, such as the consumed part of a
-/// queue. A scan at an older revision must visit every key. Without index files, it allocates nothing.
+/// An enumerator over the keys of a range that were live at a revision, which <see cref="IKeyReader.Scan"/> returns. It either walks the
+/// in-memory B+tree directly, without allocating, or wraps a merged scan of all LSM layers. At the newest revision it skips subtrees
+/// without live keys, such as the consumed part of a queue, whereas at an older revision it must visit every key.
 /// </summary>
 internal ref struct LiveKeys
 {
@@ -17,7 +18,7 @@ internal ref struct LiveKeys
     private readonly KeyInterval _interval;
     private readonly long _revision;
 
-    /// <summary>A later put can replace a live version in a frozen tree.</summary>
+    /// <summary>The newest revision to return, because a later put can replace a live version in a frozen tree in place.</summary>
     private readonly long _lastVisible;
     private readonly IEnumerator<KeyVersion?>? _merged;
     private Path _path;

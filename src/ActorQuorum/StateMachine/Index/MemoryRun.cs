@@ -3,12 +3,15 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
-/// <summary>The tree of a root, as a run.</summary>
-/// <param name="root">The root.</param>
+/// <summary>
+/// Presents a memtable (the in-memory B+tree of a <see cref="KeyIndexRoot"/>) as a layer of the LSM tree, so that reads and merges can
+/// treat it like a run of SSTables.
+/// </summary>
+/// <param name="root">The root whose tree this layer reads.</param>
 /// <param name="pending">The sorted changes that are in the tree, but not in its history. They belong to the next revision.</param>
 internal sealed class MemoryRun(KeyIndexRoot root, IReadOnlyList<KeyVersion>? pending = null) : IKeyRun
 {
-    // Otherwise each tree would keep all earlier ones in memory.
+    // Drop the older layers, because otherwise each memtable would keep all earlier ones in memory.
     private readonly KeyIndexRoot _root = root with { Older = RunSet.Empty };
 
     public KeyHistory History => _root.History;
@@ -36,7 +39,7 @@ internal sealed class MemoryRun(KeyIndexRoot root, IReadOnlyList<KeyVersion>? pe
         }
     }
 
-    /// <summary>Like <see cref="Versions"/>, but it ends each key at the last version that stays readable.</summary>
+    /// <summary>Like <see cref="Versions"/>, but omits each key's versions that compaction has made unreadable.</summary>
     public IEnumerable<KeyVersion> KeptVersions(Horizon horizon)
     {
         foreach (var newest in List(default, onlyHeads: false))
@@ -73,7 +76,7 @@ internal sealed class MemoryRun(KeyIndexRoot root, IReadOnlyList<KeyVersion>? pe
         foreach (var version in pending) yield return ToChange(version);
     }
 
-    /// <summary>The history has only a key's last version of each revision, so that one stands for the others.</summary>
+    /// <summary>Combines all versions of a key in one revision into one change, because the history lists only the last of them.</summary>
     private KeyChange ToChange(KeyVersion last)
     {
         var first = last;

@@ -5,21 +5,29 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
-/// <summary>Reads the keys of a large delete once, to find the spans of its <see cref="Removal"/> and its effect on the counts.</summary>
+/// <summary>
+/// Builds a range tombstone (<see cref="Removal"/>) for a large delete in the <see cref="KeyIndex"/>. It reads the deleted keys once,
+/// updates the index's sizes and counts, and divides the range into spans with known key counts, so that later range counts need not visit
+/// the keys.
+/// </summary>
 /// <param name="revision">The revision of the delete.</param>
-/// <param name="sizes">The sizes of the index before it.</param>
-/// <param name="blockBytes">The size of a block of an index file.</param>
+/// <param name="sizes">The sizes of the index before the delete.</param>
+/// <param name="blockBytes">The block size of an SSTable.</param>
 internal sealed class RemovalScan(long revision, KeySizes sizes, int blockBytes)
 {
-    /// <summary>Each snapshot lists the spans, so their number and their bounds are limited.</summary>
+    /// <summary>Every snapshot lists the spans, so their number and the length of their boundary keys are limited.</summary>
     private const int MaxSpans = 1024;
 
     private const int ShortBoundBytes = KeyFileSummary.MaxBoundBytes;
 
-    /// <summary>A span has at least one key for this many bytes of a block, unless its range ends.</summary>
+    /// <summary>
+    /// The block size divided by this number is the minimum number of keys in a span, except for the last span of a range.
+    /// </summary>
     private const int BlockBytesPerSpanKey = 8;
 
-    /// <summary>Fewer tombstones than this are cheaper than a removal, however many a transaction has written before.</summary>
+    /// <summary>
+    /// Below this size, individual tombstones are always cheaper than a range tombstone, however much the transaction has already written.
+    /// </summary>
     private const int MinRemovalBytes = 4 << 10;
 
     public List<RemovedSpan> Spans { get; } = [];
@@ -34,11 +42,13 @@ internal sealed class RemovalScan(long revision, KeySizes sizes, int blockBytes)
 
     public bool HasJournalKeys { get; private set; }
 
-    /// <summary>Whether a delete is large enough for a removal.</summary>
+    /// <summary>Whether a delete is large enough for a range tombstone.</summary>
     /// <param name="keys">The keys that it deletes.</param>
     /// <param name="count">The number of keys. If it is high enough, the keys are not read.</param>
-    /// <param name="addedBytes">The earlier changes of its command. They count too, so that many deletes cannot fill the memory.</param>
-    /// <param name="options">The limit.</param>
+    /// <param name="addedBytes">
+    /// The size of the command's earlier changes, which count too, so that many small deletes cannot fill the memory.
+    /// </param>
+    /// <param name="options">Provides the threshold.</param>
     public static bool IsWorthIt(IEnumerable<KeyVersion> keys, int count, long addedBytes, ValueStoreOptions options)
     {
         var missingBytes = Math.Max(Math.Min(options.RemovalBytes, MinRemovalBytes), options.RemovalBytes - addedBytes);
@@ -52,10 +62,14 @@ internal sealed class RemovalScan(long revision, KeySizes sizes, int blockBytes)
         return false;
     }
 
+    /// <summary>Adds the spans for one range.</summary>
     /// <param name="range">A range above those that were added before.</param>
     /// <param name="keys">Its deleted keys, in order.</param>
     /// <param name="expectedKeys">The number of keys in all ranges.</param>
-    /// <param name="isLease">Whether the range has other keys too. Its spans then begin and end near the deleted ones.</param>
+    /// <param name="isLease">
+    /// Whether only the keys of a lease are deleted, so that the range contains other keys too. The spans are then narrowed to the deleted
+    /// keys.
+    /// </param>
     public void Add(KeyRange range, IEnumerable<KeyVersion> keys, int expectedKeys, bool isLease)
     {
         var spanKeys = Math.Max(blockBytes / BlockBytesPerSpanKey, expectedKeys / MaxSpans);
@@ -65,7 +79,7 @@ internal sealed class RemovalScan(long revision, KeySizes sizes, int blockBytes)
         {
             if (isLease && span.Count == 0) span = new(range with { From = Shorten(deleted.Key) });
 
-            // A long bound needs a longer span, so that the list of spans does not grow with the length of the keys.
+            // A long boundary key requires a span with more keys, so that the list of spans does not grow with the key length.
             if (span.Count >= spanKeys && span.Count / spanKeys > deleted.Key.AsSpan().CommonPrefixLength(previous) / ShortBoundBytes)
             {
                 var bound = KeyRange.Separate(previous, deleted.Key).ToArray();

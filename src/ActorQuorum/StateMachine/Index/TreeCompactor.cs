@@ -3,8 +3,9 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// Frees the compacted versions of an index without files, a few at a time. An index with files does not need it, because its trees are
-/// short-lived, and merges drop what is compacted.
+/// Incrementally frees the versions that MVCC compaction has made obsolete, in a <see cref="KeyIndex"/> that is entirely in memory.
+/// <see cref="Compactions"/> calls it between commands. An index with SSTables does not need it, because its memtables are short-lived and
+/// merges drop the compacted versions.
 /// </summary>
 internal sealed class TreeCompactor(KeyIndex index)
 {
@@ -54,7 +55,10 @@ internal sealed class TreeCompactor(KeyIndex index)
         return dropped;
     }
 
-    /// <summary>Like <see cref="Drop"/> and <see cref="DropBeforeOldest"/>, for the compacted revision of the journals.</summary>
+    /// <summary>
+    /// Like <see cref="Drop"/> and <see cref="DropBeforeOldest"/>, but for the keys of Akka.Persistence journals, which have their own
+    /// compaction revision.
+    /// </summary>
     public long DropJournals(long limit)
     {
         var compacted = index.Journals.Compacted;

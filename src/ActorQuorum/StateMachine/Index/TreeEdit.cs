@@ -5,12 +5,17 @@ using ActorQuorum.StateMachine.Runs;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// Adds one version to the copy-on-write B+tree. It changes the nodes of the current edition in place, and copies older ones. If the
-/// key's predecessor cannot be read, it throws and changes nothing.
+/// One insertion of a key version into the <see cref="KeyIndex"/>'s memtable, a copy-on-write B+tree. Nodes of the current generation are
+/// changed in place, and older ones are copied because readers share them. If the key's previous version cannot be read from the older LSM
+/// layers, it throws and changes nothing.
 /// </summary>
+/// <remarks>
+/// A series is a sequence of ascending inserts with one prefix, such as journal events. After a few such inserts, one check proves that the
+/// older layers have no later key with that prefix, and the following inserts skip the lookup there.
+/// </remarks>
 internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition, RunSet older)
 {
-    /// <summary>A series reaches this length only if the older runs have no later key of it. Its puts then skip those runs.</summary>
+    /// <summary>A series reaches this length only after the older layers were found to have no later key with its prefix.</summary>
     private const byte ProvenLength = 4;
 
     private readonly ReadOnlySpan<byte> _key = key;
@@ -30,7 +35,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
 
     public int PrefixLength { get; init; }
 
-    /// <summary>A version of another tree, which is added as it is.</summary>
+    /// <summary>An existing version from another tree, to insert unchanged. See <see cref="DeferredTrees"/>.</summary>
     public KeyVersion? Existing { get; init; }
 
     public long MinVersion { get; init; }
@@ -43,12 +48,13 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
     public bool KeepsValue { get; init; }
 
     /// <summary>
-    /// Whether a put may change a live key in a frozen leaf, which saves copying its path. No count changes, and frozen roots skip the
-    /// version by its revision. It cannot be undone, and no compaction may cut the key's list.
+    /// Whether a put may overwrite a live key in a frozen leaf, which avoids copying its path. This is safe because no count changes and
+    /// frozen roots skip the version by its revision. It cannot be undone, and requires that compaction does not truncate the key's version
+    /// list.
     /// </summary>
     public bool IsInPlace { get; init; }
 
-    /// <summary>The version before the new one. A caller that knows it saves the search in the older runs.</summary>
+    /// <summary>The key's previous version. A caller that already knows it can set it, to avoid the lookup in the older layers.</summary>
     public KeyVersion? Previous { get; set; }
 
     public KeyVersion Added { get; private set; } = null!;
@@ -105,7 +111,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
             return writable;
         }
 
-        // A series that fills most of a leaf will probably go on.
+        // A series that fills most of a leaf will probably continue, so split at the insertion point to keep the leaf full.
         var isSeries = length == ProvenLength && at > IndexNode.Capacity / 2;
         var splitIndex = isSeries ? at : GetSplitIndex(at, isRightmost);
         var right = writable.SplitOff(splitIndex);
@@ -163,7 +169,10 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
     private static int GetSplitIndex(int at, bool isRightmost) =>
         isRightmost && at == IndexNode.Capacity ? IndexNode.Capacity : IndexNode.Capacity / 2;
 
-    /// <summary>The content of the older runs stays the same while this tree is in use, so one count serves all later keys.</summary>
+    /// <summary>
+    /// Returns the length of the series including the new key, or zero. The older layers' content does not change while this tree is in
+    /// use, so they are checked only once.
+    /// </summary>
     private readonly int MeasureSeries(in IndexSlot before)
     {
         var prefix = _key[..PrefixLength];

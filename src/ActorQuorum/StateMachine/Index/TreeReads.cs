@@ -3,10 +3,10 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
-/// <summary>Reads the B+tree.</summary>
+/// <summary>Lookup, counting and enumeration for the in-memory B+tree (the memtable) of the <see cref="KeyIndex"/>.</summary>
 internal static class TreeReads
 {
-    /// <summary>Returns the leaf that has a key, or would get it.</summary>
+    /// <summary>Returns the leaf that contains a key, or into which it would be inserted.</summary>
     public static IndexLeaf FindLeaf(this IndexNode node, ReadOnlySpan<byte> key)
     {
         while (node is IndexBranch branch) node = branch.Children[branch.Search(key)].Node;
@@ -35,7 +35,10 @@ internal static class TreeReads
         return below + node.CountKeys(CountSlotsBelow((IndexLeaf)node, key)).Net;
     }
 
-    /// <summary>Lists the newest version of each key.</summary>
+    /// <summary>
+    /// Lists the newest version of each key, starting at <paramref name="from"/>. With <paramref name="onlyHeads"/>, it skips tombstones
+    /// that hide nothing in older LSM layers.
+    /// </summary>
     public static IEnumerable<KeyVersion> List(this IndexNode root, ReadOnlyMemory<byte> from, bool onlyHeads)
     {
         var path = new Stack<(IndexNode Node, int Next)>();

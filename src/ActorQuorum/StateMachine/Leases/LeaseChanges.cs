@@ -3,6 +3,7 @@ using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.StateMachine.Leases;
 
+/// <summary>What an applied command did to a lease.</summary>
 internal enum LeaseChangeKind
 {
     Granted,
@@ -13,10 +14,15 @@ internal enum LeaseChangeKind
     /// <summary>The lease has expired, but the expiry command reached its key limit. A later command must remove the lease.</summary>
     Postponed,
 
-    /// <summary>The remaining time of the lease was recorded or erased.</summary>
+    /// <summary>
+    /// The lease's remaining TTL was recorded in the log, so that it survives a change of leader, or that record was cleared.
+    /// </summary>
     TimeRecorded,
 }
 
+/// <summary>
+/// A change to a lease, which the state machine reports to the <see cref="LeaseClock"/> so that it can start or stop the lease's timer.
+/// </summary>
 internal readonly record struct LeaseChange(LeaseChangeKind Kind, long Id, long TtlSeconds, long RemainingMilliseconds = 0)
 {
     public static LeaseChange Of(LeaseChangeKind kind, Lease lease) => new(kind, lease.Id, lease.TtlSeconds, lease.RemainingMilliseconds);

@@ -12,15 +12,23 @@ internal enum LeaseState
     /// <summary>The lease has expired and can no longer be renewed, because its removal may already be in the log.</summary>
     Expiring,
 
-    /// <summary>The lease was renewed, but the log may give it less time. That record must be erased before the client is told.</summary>
+    /// <summary>
+    /// The lease was renewed, but the log may hold a shorter remaining time for it. That record must be cleared before the renewal is
+    /// acknowledged.
+    /// </summary>
     Recorded,
 }
 
 /// <summary>
 /// Tracks the deadlines of all leases. Every node has an instance, but only the leader expires leases. Deadlines use the local monotonic
-/// clock, so they are never sent to another node. A renewal only updates the deadline, and the lease is requeued when its old deadline
-/// is reached. A lease therefore costs one queue operation per TTL, however often it is renewed.
+/// clock, so they are never sent to another node.
 /// </summary>
+/// <remarks>
+/// A renewal only updates the deadline, and the lease is requeued when its old deadline is reached, so a lease costs one queue operation
+/// per TTL however often it is renewed. A new leader restarts every lease, so frequent elections could keep a lease alive forever. Like
+/// etcd's lease checkpoints, the leader therefore records the remaining time of idle leases in the log, and a new leader resumes from that
+/// time.
+/// </remarks>
 internal sealed class LeaseClock
 {
     /// <summary>Removed leases leave stale entries in the queue. At least this many are tolerated before the queue is rebuilt.</summary>
@@ -32,7 +40,7 @@ internal sealed class LeaseClock
     /// </summary>
     private const int MaxEntriesPerCall = 1000;
 
-    /// <summary>The time of shorter leases is never recorded, so that their renewals never wait for the disk.</summary>
+    /// <summary>The remaining time of shorter leases is never recorded, so that their renewals never wait for the disk.</summary>
     private const long MinRecordedTtlSeconds = 5;
 
     private static readonly TimeSpan s_regularPause = TimeSpan.FromSeconds(1);
@@ -84,7 +92,9 @@ internal sealed class LeaseClock
         return lease.IsBeingRecorded || lease.Recorded > TimeSpan.Zero ? LeaseState.Recorded : LeaseState.Alive;
     }
 
-    /// <summary>Whether a renewal seems to come from its client's timer, and leaves the holder plenty of time.</summary>
+    /// <summary>
+    /// Whether a renewal looks periodic and leaves at least a third of the TTL, so that its response may be delayed briefly.
+    /// </summary>
     public bool IsRenewalRegular(long id, TimeSpan now) =>
         _leases.TryGetValue(id, out var lease) && lease.Deadline - now is var left && left >= lease.Ttl / 3
         && (lease.Ttl - left >= s_regularPause || lease.Ttl - left >= lease.Ttl / 4);
@@ -135,12 +145,17 @@ internal sealed class LeaseClock
         }
     }
 
-    /// <summary>Returns the leases that would gain at least <paramref name="gain"/> from a change of leader, and seem abandoned.</summary>
+    /// <summary>
+    /// Returns the leases that seem abandoned, and that a change of leader would extend by at least <paramref name="gain"/>.
+    /// </summary>
     public IEnumerable<long> FindIdle(TimeSpan now, TimeSpan gain) =>
         _leases.Values.Where(lease => IsIdle(lease, now) && lease.TimeOfNewLeader - (lease.Deadline - now) >= gain)
             .Select(lease => lease.Id);
 
-    /// <summary>Returns the time to record for a lease, or null if it is no longer idle. From now on, a renewal must erase it.</summary>
+    /// <summary>
+    /// Returns the remaining time to record for a lease, or null if it is no longer idle. From this call on, a renewal must clear that
+    /// record.
+    /// </summary>
     public LeaseTime? BeginRecording(long id, TimeSpan now)
     {
         if (!_leases.TryGetValue(id, out var lease) || !IsIdle(lease, now)) return null;
@@ -154,7 +169,9 @@ internal sealed class LeaseClock
         if (_leases.TryGetValue(id, out var lease)) lease.IsBeingRecorded = false;
     }
 
-    /// <summary>Stops recording a lease's time, because the record could reach a new lease with the same id.</summary>
+    /// <summary>
+    /// Stops recording a lease's remaining time, because after a revoke the record could be applied to a new lease with the same ID.
+    /// </summary>
     public void ExpectRevoke(long id)
     {
         if (_leases.TryGetValue(id, out var lease)) lease.MayBeRevoked = true;
@@ -191,7 +208,7 @@ internal sealed class LeaseClock
 
         public bool IsExpiring { get; set; }
 
-        /// <summary>The remaining time in the applied log; zero if there is none.</summary>
+        /// <summary>The remaining time that the applied log has recorded; zero if there is none.</summary>
         public TimeSpan Recorded { get; set; }
 
         public TimeSpan TimeOfNewLeader => Recorded > TimeSpan.Zero ? Recorded : Ttl;

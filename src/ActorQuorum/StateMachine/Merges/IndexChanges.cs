@@ -4,8 +4,9 @@ using ActorQuorum.StateMachine.Index;
 namespace ActorQuorum.StateMachine.Merges;
 
 /// <summary>
-/// Carries the results of background work to the thread that edits the index. None of them changes what a read returns. They take effect
-/// between two commands, and their files are released once readers can see that.
+/// A queue that passes the results of background flushes, merges and repairs to the thread that edits the <see cref="KeyIndex"/>. None of
+/// these edits changes what a read returns. They are applied between two commands, and their callbacks run once the edited index has been
+/// published to readers.
 /// </summary>
 internal sealed class IndexChanges
 {
@@ -14,10 +15,10 @@ internal sealed class IndexChanges
 
     public bool IsEmpty => _waiting.IsEmpty;
 
-    /// <summary>Any thread can call this.</summary>
+    /// <summary>Queues an edit, with an optional callback for when it has been published. Any thread can call this.</summary>
     public void Add(Action<KeyIndex> edit, Action? published = null) => _waiting.Enqueue((edit, published));
 
-    /// <summary>Takes over a complete step, and disposes it once it is published.</summary>
+    /// <summary>Queues the result of a completed merge step, and disposes the step once that result is published.</summary>
     public void Add(MergeStep step, Action? published = null) =>
         Add(index => index.Replace(step.Inputs, step.Outputs!.Value), step.Dispose + published);
 

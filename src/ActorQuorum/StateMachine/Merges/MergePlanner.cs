@@ -4,57 +4,73 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Merges;
 
-/// <summary>Chooses the layers to merge (docs/internals/storage.md, "Merging"). It reads no file.</summary>
+/// <summary>
+/// Chooses which adjacent layers of the LSM tree to merge next (size-tiered LSM compaction). It uses only metadata and reads no file.
+/// </summary>
+/// <remarks>
+/// A layer is a sorted run of SSTables or a range tombstone, and layers are ordered newest first. There are three kinds of merge:
+/// <list type="number">
+/// <item><see cref="ChooseRoutine"/> combines about four runs of similar size, to limit the number of layers that a read must
+/// search.</item>
+/// <item><see cref="ChooseAtRest"/> merges more eagerly while there are few writes.</item>
+/// <item><see cref="ChooseSweep"/> merges all layers (a full compaction), to free the space of obsolete versions.</item>
+/// </list>
+/// Merges proceed one file at a time (see <see cref="MergeStep"/>), and each step must fit the available disk space and memory.
+/// </remarks>
 /// <param name="index">The index.</param>
 /// <param name="store">Its files.</param>
 internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
 {
-    /// <summary>With more layers, reads get slow, so the leader slows the writers.</summary>
+    /// <summary>With more layers, reads become slow, so the leader throttles writes.</summary>
     public const int MaxLayers = 24;
 
-    /// <summary>The limit if the keys are so long that a scan takes much memory for each run.</summary>
+    /// <summary>The layer limit if the keys are so long that a scan needs a lot of memory for each run.</summary>
     private const int MaxLayersOfLongKeys = 8;
 
     private const int MaxInputs = 12;
     private const int MaxUnfinished = 3;
 
-    /// <summary>A run is merged with the newer ones once those are this much larger. So about four equal runs become one.</summary>
+    /// <summary>
+    /// A run is merged with the newer ones once their total size is this many times its own, so that about four equal runs become one.
+    /// </summary>
     private const double Growth = 2.5;
 
-    /// <summary>At rest, a run is merged with the newer ones as soon as those have this part of its size.</summary>
+    /// <summary>Like <see cref="Growth"/>, for an idle store.</summary>
     private const double GrowthAtRest = 0.25;
 
-    /// <summary>At rest, a run stays as it is if it has more than this part of the index. Few runs can be so large.</summary>
+    /// <summary>
+    /// An idle merge skips runs that are larger than the index divided by this number. Only a few runs can be that large.
+    /// </summary>
     private const int LargeDivisor = 4;
 
-    /// <summary>So few layers are not worth a merge at rest.</summary>
+    /// <summary>An idle merge is not worthwhile with this many layers or fewer.</summary>
     private const int FewLayers = 3;
 
-    /// <summary>Runs below this part of <c>storage.index-memory</c> count as equal.</summary>
+    /// <summary>Runs smaller than <c>storage.index-memory</c> divided by this number count as equal in size.</summary>
     private const int SmallDivisor = 64;
 
     private const int MinCursorBytes = 1 << 20;
 
     private readonly RunSet _layers = index.Older;
 
-    /// <summary>The space that a merge may take for a while.</summary>
+    /// <summary>The disk space that a merge may use temporarily.</summary>
     public long RoomBytes { get; init; } = long.MaxValue;
 
-    /// <summary>The space that a merge may take for good, when it writes the tombstones of a removal.</summary>
+    /// <summary>The disk space that a merge may use permanently, when it expands a range tombstone into individual tombstones.</summary>
     public long SpareBytes { get; init; } = long.MaxValue;
 
     /// <inheritdoc cref="MergeStep.IsBounded"/>
     public bool IsBounded { get; init; } = true;
 
-    /// <summary>The merges that have begun and not ended.</summary>
+    /// <summary>The merges that have started but not finished.</summary>
     public IEnumerable<MergeChoice> Unfinished => Enumerable.Range(0, _layers.All.Length)
         .Where(at => _layers.All[at] is FileRun { PendingInputs: > 0 })
         .Select(at => new MergeChoice(at, ((FileRun)_layers.All[at]).PendingInputs + 1, Continues: true));
 
-    /// <summary>The space that those merges will take for tombstones.</summary>
+    /// <summary>The space that the unfinished merges will need for individual tombstones.</summary>
     public long PendingRemovalBytes => Unfinished.Sum(GetRemovalBytes);
 
-    /// <summary>Whether the removal of the compacted revision stays as it is, because its tombstones have no room.</summary>
+    /// <summary>Whether a range tombstone at the compaction revision cannot be merged, because there is no space to expand it.</summary>
     public bool KeepsCompactedRemoval => Enumerable.Range(0, _layers.All.Length)
         .Any(at => _layers.All[at] is Removal removal && removal.LastRevision == index.Oldest && !HasSpare(new(at, 1)));
 
@@ -66,7 +82,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
 
     public bool CanContinue(MergeChoice unfinished) => GetLayers(unfinished).All(IsReadable);
 
-    /// <summary>Returns the next step of routine merging, or null. The merge that removes a layer at the least cost goes first.</summary>
+    /// <summary>Returns the next routine merge, or null. The merge with the lowest cost per eliminated layer goes first.</summary>
     public MergeChoice? ChooseRoutine()
     {
         var candidates = Unfinished.Where(CanContinue).ToList();
@@ -85,8 +101,8 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     }
 
     /// <summary>
-    /// Returns a merge that brings all layers closer to one, or null. It frees the garbage only if it is final. Otherwise there are too
-    /// many layers for one step, and it reduces their number.
+    /// Returns the next merge of a full compaction, or null. If <paramref name="isFinal"/> is true, the merge frees the garbage. Otherwise
+    /// there are too many layers for one step, and it only reduces their number.
     /// </summary>
     public MergeChoice? ChooseSweep(out bool isFinal)
     {
@@ -95,7 +111,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         while (first > 0 && IsReadable(_layers.All[first - 1]) && HasSpare(new(first - 1, end - first + 1))) first--;
         var all = new MergeChoice(first, end - first);
 
-        // If little remains, a step cannot take much room, however many files it cuts.
+        // If little live data remains, a step cannot need much space, however many files it reads partially.
         var isSmall = _layers.UsedBytes - IndexUse.Of(index).GarbageBytes <= (RunSet.FilesPerStep - 1) * store.IndexFileBytes;
         isFinal = isSmall ? FitsMemory(all) : FitsStep(all);
         if (isFinal) return all.Count > 0 ? all : null;
@@ -111,7 +127,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         return all;
     }
 
-    /// <summary>Whether routine merging is behind, and would have a step if the disk had room.</summary>
+    /// <summary>Whether routine merging is behind, and could proceed if the disk had more free space.</summary>
     public bool LacksRoom() =>
         _layers.All.Length > GetLayerLimit(_layers, store.Options) && new MergePlanner(index, store).ChooseRoutine() is not null;
 
@@ -146,7 +162,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         return null;
     }
 
-    /// <summary>The limits of a step can rule out all merges of similar runs. Two layers always fit.</summary>
+    /// <summary>The fallback when the limits of a step rule out all merges of similar runs. Two layers always fit.</summary>
     private MergeChoice? ChooseSmallestPair()
     {
         if (_layers.All.Length < GetLayerLimit(_layers, store.Options) * 3 / 4) return null;
@@ -154,7 +170,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         return pairs.Count > 0 ? pairs.MinBy(pair => GetLayers(pair).Sum(GetSize)) : null;
     }
 
-    /// <summary>Returns a run whose files have the first format, and so no largest size.</summary>
+    /// <summary>Returns a run to rewrite because its files have an old format, which does not limit their size.</summary>
     private MergeChoice? ChooseOutdated()
     {
         for (var at = 0; IsBounded && at < _layers.All.Length; at++)
@@ -171,7 +187,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         && !Unfinished.Any(other => other.First < choice.End && choice.First < other.End)
         && FitsStep(choice) && HasSpare(choice) && GetNeededRoom(choice) <= RoomBytes;
 
-    /// <summary>Each input keeps one file on the disk that is partly rewritten already.</summary>
+    /// <summary>Whether one step stays within the disk and memory limits. Each input keeps one partly rewritten file on the disk.</summary>
     private bool FitsStep(MergeChoice choice)
     {
         var cutBytes = GetLayers(choice).OfType<FileRun>().Sum(run => Math.Min(run.LargestFileBytes, store.IndexFileBytes));
@@ -188,10 +204,13 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         return IsBounded ? Math.Min(allBytes, runs.Sum(run => run.LargestFileBytes) + store.IndexFileBytes) : allBytes;
     }
 
-    /// <summary>Half of the spare room stays, because writers take it at the same time.</summary>
+    /// <summary>Uses at most half of the spare space, because concurrent writes consume it too.</summary>
     private bool HasSpare(MergeChoice choice) => GetRemovalBytes(choice) <= SpareBytes / 2;
 
-    /// <summary>A compacted removal leaves no tombstones, if no older layer remains whose keys they must hide.</summary>
+    /// <summary>
+    /// Returns the size of the tombstones that a merge writes. A compacted range tombstone needs none if the merge includes the oldest
+    /// layer.
+    /// </summary>
     private long GetRemovalBytes(MergeChoice choice) => GetLayers(choice).OfType<Removal>()
         .Where(removal => removal.LastRevision >= index.Oldest || !ReachesOldest(choice))
         .Sum(removal => removal.WrittenBytes);

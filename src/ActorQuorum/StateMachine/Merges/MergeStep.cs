@@ -8,31 +8,40 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Merges;
 
-/// <summary>Adjacent layers to merge.</summary>
-/// <param name="First">The position of the newest one.</param>
-/// <param name="Count">Their number.</param>
-/// <param name="Continues">Whether the first one is the output of the earlier steps of this merge.</param>
+/// <summary>A range of adjacent LSM layers to merge.</summary>
+/// <param name="First">The position of the newest layer.</param>
+/// <param name="Count">The number of layers.</param>
+/// <param name="Continues">Whether the first layer is the output of this merge's earlier steps.</param>
 internal readonly record struct MergeChoice(int First, int Count, bool Continues = false)
 {
     public int End => First + Count;
 }
 
 /// <summary>
-/// One step of a merge (docs/internals/storage.md, "Merging"). It writes the lowest keys of its inputs into one file, and cuts them off
-/// the inputs. The result is a valid index, which also says how to go on. So a merge has no state between its steps.
+/// One step of a merge (LSM compaction), or the flush of a memtable. A step merge-sorts the lowest keys of its input layers into one new
+/// SSTable, omitting compacted versions, and cuts those keys off the inputs.
 /// </summary>
-/// <remarks>The new files are not deleted until this object is disposed. The published state must have them by then.</remarks>
+/// <remarks>
+/// The result is a valid index, and its output run records how many of the layers below it are remaining inputs. A merge therefore has no
+/// other state between steps, needs little extra disk space, and resumes after a restart. The new files are protected from deletion until
+/// this object is disposed, by which time the published state must refer to them.
+/// </remarks>
 internal sealed class MergeStep : IDisposable
 {
-    /// <summary>The cost of a row besides its key.</summary>
+    /// <summary>The cost of a row in addition to its key, for the budget of <see cref="Advance"/>.</summary>
     private const int RowBytes = 8;
 
-    /// <summary>A step ends after reading this many files' worth, even if all of it was garbage. Only then can those files go.</summary>
+    /// <summary>
+    /// A step ends after reading this many files' worth of data, even if all of it was garbage, because input files can be deleted only
+    /// between steps.
+    /// </summary>
     private const int MaxReadFiles = 4;
 
     private readonly ValueStore _store;
 
-    /// <summary>The inputs and the layers below them. A newer tree must not stay in memory for as long as the step runs.</summary>
+    /// <summary>
+    /// The inputs and the layers below them. Newer layers are excluded, so that the step does not keep a memtable in memory.
+    /// </summary>
     private readonly RunSet _layers;
     private readonly bool _continues;
     private readonly bool _hasOtherFiles;
@@ -68,7 +77,10 @@ internal sealed class MergeStep : IDisposable
     /// <summary>The layers that replace the inputs. Null until the step is complete.</summary>
     public ImmutableArray<ILayer>? Outputs { get; private set; }
 
-    /// <summary>False makes this the only step. A tree cannot be cut, and a snapshot before feature level 9 cannot list cuts.</summary>
+    /// <summary>
+    /// Whether the step stops after one file. If false, it completes the whole merge, as is required for a memtable and below feature level
+    /// 9, where snapshots cannot list partial files.
+    /// </summary>
     public bool IsBounded { get; init; }
 
     /// <inheritdoc cref="RunWriter.FileBytes"/>
@@ -77,7 +89,7 @@ internal sealed class MergeStep : IDisposable
     /// <inheritdoc cref="RunWriter.KeptFreeBytes"/>
     public long KeptFreeBytes { get; init; }
 
-    /// <summary>If null, no value moves.</summary>
+    /// <summary>Relocates values out of sparse value files during the merge. If null, no value is moved.</summary>
     public ValueMover? Values { get; init; }
 
     public bool IsDisposed => _isDisposed;
@@ -86,9 +98,9 @@ internal sealed class MergeStep : IDisposable
 
     private int FirstSource => _continues ? 1 : 0;
 
-    /// <summary>Continues until a budget is spent, and returns the bytes spent. After an exception, it cannot continue.</summary>
-    /// <exception cref="DiskFullException">The disk has no room.</exception>
-    /// <exception cref="ValueUnavailableException">An input is damaged.</exception>
+    /// <summary>Continues until the budget is spent, and returns the bytes spent. After an exception, the step cannot continue.</summary>
+    /// <exception cref="DiskFullException">The disk is full.</exception>
+    /// <exception cref="ValueUnavailableException">An input is corrupt.</exception>
     public long Advance(long budgetBytes)
     {
         try
@@ -117,7 +129,7 @@ internal sealed class MergeStep : IDisposable
 
     private IEnumerator<int> Begin()
     {
-        // The writer holds about as much as one more input.
+        // Estimate the writer's memory as that of one more input.
         _memoryBytes = Inputs.OfType<FileRun>().Sum(run => run.CursorBytes) * (Inputs.Length + 1) / Inputs.Length;
         _store.AddUpkeepMemory(_memoryBytes);
         _writer = new(_store, _horizon, _layers.From(Inputs.Length))
@@ -129,7 +141,7 @@ internal sealed class MergeStep : IDisposable
         return Copy(_writer).GetEnumerator();
     }
 
-    /// <summary>Gives the cost of each row that it reads or writes.</summary>
+    /// <summary>Performs the merge as an iterator, which yields the cost of each row so that <see cref="Advance"/> can pause it.</summary>
     private IEnumerable<int> Copy(RunWriter writer)
     {
         var copiedBytes = new StoredBytes[Inputs.Length - FirstSource];

@@ -8,10 +8,18 @@ using ActorQuorum.StateMachine.Runs;
 namespace ActorQuorum.StateMachine.Merges;
 
 /// <summary>
-/// Replaces a damaged index file (docs/internals/storage.md, "A damaged index"). Members have different files, so it cuts the keys of the
-/// damaged blocks out of all layers, and adds a run with another member's versions of them. It rewrites the rest of the file itself.
+/// Repairs a corrupt SSTable with data from another member. Members merge independently and have different files, so the repair works on a
+/// key range instead of copying a file.
 /// </summary>
-/// <remarks>All methods run on the disk thread. The new files are not deleted until this object is disposed.</remarks>
+/// <remarks>
+/// <list type="number">
+/// <item>The constructor finds the range of keys in the corrupt blocks (<see cref="Keys"/>).</item>
+/// <item>The owner fetches all versions in that range from another member, and passes them to <see cref="Add(KeyVersion)"/>.</item>
+/// <item><see cref="Complete"/> cuts the range out of every layer, rewrites the intact rest of the corrupt files, and adds the received
+/// versions as a new run.</item>
+/// </list>
+/// All methods run on the disk thread. The new files are protected from deletion until this object is disposed.
+/// </remarks>
 internal sealed class RangeRepair : IDisposable
 {
     private readonly ValueStore _store;
@@ -22,10 +30,12 @@ internal sealed class RangeRepair : IDisposable
     private readonly RunWriter _received;
     private readonly List<RunWriter> _writers;
 
-    /// <summary>Reads the damaged files, to find the keys that they have lost.</summary>
+    /// <summary>Reads the corrupt files to find the range of lost keys.</summary>
     /// <param name="store">The files.</param>
-    /// <param name="index">An index with a damaged file, and no trees that wait to be written.</param>
-    /// <param name="attempt">Each attempt begins with another file, so that keys which no member has do not hold up the others.</param>
+    /// <param name="index">An index with a corrupt file, and no memtables waiting to be flushed.</param>
+    /// <param name="attempt">
+    /// Selects the file to start with, so that keys which no member has do not block the repair of other files.
+    /// </param>
     public RangeRepair(ValueStore store, KeyIndexRoot index, int attempt)
     {
         Invariant.Check(!index.Older.HasTrees, "a repair began while a tree waits to be written");
@@ -39,24 +49,26 @@ internal sealed class RangeRepair : IDisposable
         Next = new(Keys?.From ?? []);
     }
 
-    /// <summary>The keys that another member must supply. Null if the damaged file's own versions are intact.</summary>
+    /// <summary>
+    /// The keys that another member must supply. Null if the file's versions are intact, and only data derived from them is corrupt.
+    /// </summary>
     public KeyRange? Keys { get; }
 
-    /// <summary>The versions after this revision are in the tree, which stays as it is.</summary>
+    /// <summary>The last revision to repair. Later versions are in the memtable, which is not affected.</summary>
     public long Revision => _index.LayersRevision;
 
-    /// <summary>The other member must not have compacted any further, or it lacks versions that the index or its tree needs.</summary>
+    /// <summary>The other member must not have compacted beyond this point, or it would lack versions that this index needs.</summary>
     public Horizon MaxHorizon => new(Math.Min(_index.Oldest, Revision), Math.Min(_index.Horizon.Highest, Revision));
 
-    /// <summary>The versions before this place have arrived.</summary>
+    /// <summary>The position from which to request more versions. Everything before it has arrived.</summary>
     public Cut Next { get; private set; }
 
     public long ReceivedBytes { get; private set; }
 
     public ImmutableArray<ILayer> Inputs => _index.Older.All;
 
-    /// <summary>Adds the next readable version of the keys.</summary>
-    /// <exception cref="Platform.Files.DiskFullException">The disk has no room.</exception>
+    /// <summary>Adds the next version received from the other member.</summary>
+    /// <exception cref="Platform.Files.DiskFullException">The disk is full.</exception>
     public void Add(KeyVersion version)
     {
         ReceivedBytes += version.Key.Length + version.ValueLength;
@@ -66,8 +78,10 @@ internal sealed class RangeRepair : IDisposable
         Add(_received, version);
     }
 
-    /// <summary>Returns what replaces the <see cref="Inputs"/>, or null if the versions do not fit this index.</summary>
-    /// <exception cref="IOException">The disk has no room, or another block is damaged too.</exception>
+    /// <summary>
+    /// Returns the layers that replace the <see cref="Inputs"/>, or null if the repaired index would have a different number of keys.
+    /// </summary>
+    /// <exception cref="IOException">The disk is full, or another block is corrupt too.</exception>
     public ImmutableArray<ILayer>? Complete()
     {
         var repaired = RunSet.Empty;
@@ -101,7 +115,9 @@ internal sealed class RangeRepair : IDisposable
         writer.Add(version);
     }
 
-    /// <summary>A file can have several slices, and all of them are rewritten.</summary>
+    /// <summary>
+    /// Returns the range of lost keys in one file. Several parts of the file can be in use, and all of them are considered.
+    /// </summary>
     private static KeyRange? FindLostKeys(IGrouping<KeyFile, FileSlice> slices)
     {
         if (slices.Key.FindDamagedKeys() is not { } damaged) return null;
@@ -109,7 +125,10 @@ internal sealed class RangeRepair : IDisposable
         return lost.Count == 0 ? null : lost.Aggregate((left, right) => left.Union(right));
     }
 
-    /// <summary>Takes one damaged file, and those whose damage touches its keys. Later repairs take the others.</summary>
+    /// <summary>
+    /// Selects one corrupt file, and all others whose lost ranges touch its range, and returns the combined range. Later repairs handle the
+    /// remaining files.
+    /// </summary>
     private KeyRange? FindDamagedKeys(int attempt)
     {
         var files = Inputs.OfType<FileRun>().SelectMany(run => run.Slices).Where(slice => slice.File.File.IsDamaged)
@@ -117,6 +136,8 @@ internal sealed class RangeRepair : IDisposable
         var first = attempt % Math.Max(1, files.Count);
         var found = files.Skip(first).Concat(files.Take(first));
         KeyRange? all = null;
+
+        // Repeat until no file is added, because each added file can widen the range.
         for (var count = -1; count != _damaged.Count;)
         {
             count = _damaged.Count;

@@ -6,20 +6,33 @@ using ActorQuorum.StateMachine.Runs;
 namespace ActorQuorum.StateMachine.Merges;
 
 /// <summary>
-/// Empties the value files that have the most garbage. A first scan of the index measures what is still used in each file, and a second
-/// one moves those values to a new file. So nothing has to be counted when a version is dropped or a state is replaced. A sealed file gets
-/// no new values, so a file that a scan finds unused stays unused. All steps run on the thread that writes values.
+/// One garbage collection pass over the value files, which hold the store's large values. It empties the files that have the most garbage.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>A first scan of the index measures the live bytes in each sealed (completely written) file. A sealed file gets no new values, so a
+/// file that is found unused stays unused.</item>
+/// <item>The sparsest files are chosen, within the free disk space.</item>
+/// <item>A second scan copies their live values to a new file, and the old files are retired, to be deleted after the next snapshot.</item>
+/// </list>
+/// Scanning avoids any bookkeeping when a version is dropped or the state is replaced. If the index is in SSTables, only the choice is made
+/// here, and a merge moves the values. All steps run on the thread that writes values.
+/// </remarks>
 /// <param name="values">The store.</param>
 /// <param name="mergesBelowBytes">Smaller files are emptied even if they have no garbage.</param>
 internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
 {
-    /// <summary>A file with more of its bytes in use is left alone. After a pass, garbage is at most a third of the used bytes.</summary>
+    /// <summary>
+    /// A file with a larger live fraction is left alone, so that after a pass the garbage is at most a third of the live bytes.
+    /// </summary>
     private const double MaxUsedShare = 0.75;
 
     private const double MaxUsedShareIfUrgent = 15.0 / 16;
 
-    /// <summary>The old files stay until the pass has ended, so it copies at most this part of the store, or four files.</summary>
+    /// <summary>
+    /// The old files remain until the pass has ended, so it copies at most the store's size divided by this number, or four files if that
+    /// is more.
+    /// </summary>
     private const int StoreDivisor = 8;
     private const int MinFiles = 4;
 
@@ -30,7 +43,7 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
     private bool _isMoving;
     private long _holdCount;
 
-    /// <summary>The space to leave for the snapshot without which the emptied files cannot be deleted.</summary>
+    /// <summary>The disk space to leave for the next snapshot, because the emptied files cannot be deleted without it.</summary>
     public long SnapshotBytes { get; init; }
 
     /// <summary>Whether the disk is so full that even a little garbage is worth copying a file.</summary>
@@ -47,8 +60,10 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
 
     public long MovedBytes { get; private set; }
 
-    /// <summary>Takes the next step, and returns its cost in bytes.</summary>
-    /// <param name="getIndex">Returns the published index. It must be read after the files were chosen.</param>
+    /// <summary>Performs the next step, and returns its cost in bytes.</summary>
+    /// <param name="getIndex">
+    /// Returns the published index. It is a delegate because the index must be read after the candidate files are listed.
+    /// </param>
     /// <param name="budgetBytes">The cost at which the step ends.</param>
     public long Advance(Func<KeyIndexRoot> getIndex, long budgetBytes)
     {
@@ -59,10 +74,10 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
             _holdCount = values.Files.HoldCount;
         }
 
-        // A received snapshot now refers to old files, and the scan may not see its state.
+        // Abandon the pass if a received snapshot has started to use old files, because the scan may not see its state.
         if (_holdCount != values.Files.HoldCount) _files.Clear();
 
-        // Index files never change, so only their merges can move values.
+        // SSTables are immutable, so only a merge can move the values that they refer to.
         var index = getIndex();
         IsFinished = index.HasFiles;
         if (IsFinished) return 0;
@@ -76,7 +91,10 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
         return spentBytes;
     }
 
-    /// <summary>Returns the files that are worth emptying, if the index is in files. Those record what they use.</summary>
+    /// <summary>
+    /// Returns the value files that are worth emptying when the index is in SSTables, which record the bytes that they use in each value
+    /// file.
+    /// </summary>
     public IEnumerable<int> Choose(IEnumerable<ValueFile> candidates, RunSet runs, long freeBytes)
     {
         foreach (var (number, use) in runs.Files.SelectMany(run => run.Summary.ValueFiles))
@@ -100,7 +118,7 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
         freeBytes -= values.Options.ReserveBytes + SnapshotBytes;
         var roomBytes = Math.Min(limit, freeBytes / 2);
 
-        // A purge copies all values, and with index files each pass rewrites the index. So it takes fewer and larger passes.
+        // A purge copies all values, and with SSTables each pass rewrites the whole index, so prefer fewer and larger passes.
         if (EmptiesUpTo > 0) roomBytes = Math.Max(roomBytes, freeBytes / 4);
         var isFirst = true;
         foreach (var file in _files.Values.OrderBy(GetUsedShare).ToList())
@@ -134,7 +152,7 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
         }
         catch (ValueUnavailableException)
         {
-            // Reading has reported the damage. The file stays until the value is healed.
+            // The read has already reported the corruption. Keep the file until the value is repaired.
             _files.Remove(number);
         }
 

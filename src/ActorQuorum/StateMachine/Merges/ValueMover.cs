@@ -5,8 +5,8 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Merges;
 
 /// <summary>
-/// Copies values out of sparse value files while a merge rewrites the rows that refer to them. One mover serves many steps, so that it
-/// fills its files. It runs on the disk thread.
+/// Garbage-collects value files during a merge (LSM compaction): it copies live values out of sparse files while a <see cref="MergeStep"/>
+/// rewrites the rows that refer to them. One mover serves many steps, so that its output files become full. It runs on the disk thread.
 /// </summary>
 internal sealed class ValueMover(ValueStore store)
 {
@@ -17,18 +17,21 @@ internal sealed class ValueMover(ValueStore store)
 
     public long MovedBytes { get; private set; }
 
-    /// <summary>Returns the place of a value without moving it, or null if it is in memory.</summary>
+    /// <summary>Returns the current location of a value without moving it, or null if it is not in a value file.</summary>
     public static ValueReference? Locate(ValueStore store, KeyVersion version) =>
         version.Reference is { } value ? value with { Location = store.Files.Healed.Resolve(value.Location) } : null;
 
-    /// <summary>Returns where a value is from now on. A large value is in its row only if the disk had no room for it.</summary>
+    /// <summary>
+    /// Returns the location to store in the new row, moving the value if necessary, or null to keep it inline. A large value is inline only
+    /// if the disk was full, and is moved to a value file here.
+    /// </summary>
     public ValueReference? Place(KeyVersion version)
     {
         if (Locate(store, version) is not { } value)
             return version.ValueLength <= store.Options.InlineBytes ? null : Add(version.Value.Span);
         if (!Emptied.Contains(ValueFiles.GetNumber(value.Location))) return value;
 
-        // A damaged value stays where it is, until it is healed.
+        // A corrupt value stays where it is until it is repaired.
         var buffer = BufferPool.Rent(value.Length);
         var bytes = buffer.AsSpan(0, value.Length);
         if (store.Files.Read(value.Location, value.Crc, bytes) is null) value = Add(bytes);
@@ -40,10 +43,10 @@ internal sealed class ValueMover(ValueStore store)
     /// <inheritdoc cref="ValueCopier.Flush"/>
     public void Flush() => _copier.Flush();
 
-    /// <summary>Call this once the steps so far are published.</summary>
+    /// <summary>Call this method once the completed steps have been published.</summary>
     public void OnPublished() => _copier.ReleaseFull();
 
-    /// <summary>Ends the mover. Call this once all its steps are published or abandoned.</summary>
+    /// <summary>Releases the mover's files. Call this method once all its steps are published or abandoned.</summary>
     public void Release() => _copier.Release();
 
     private ValueReference Add(ReadOnlySpan<byte> bytes)

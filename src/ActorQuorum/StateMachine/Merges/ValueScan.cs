@@ -5,8 +5,9 @@ using ActorQuorum.StateMachine.Index;
 namespace ActorQuorum.StateMachine.Merges;
 
 /// <summary>
-/// Visits the values on the disk in steps, in key order. Each step can use a newer index, so that a slow scan keeps no old view in
-/// memory. The scan visits every version that exists when it begins and that is not compacted in the meantime.
+/// A resumable scan over the key versions whose values are in value files, in key order, for background tasks such as garbage collection.
+/// Each step can use a newer index, so that a slow scan keeps no old view in memory. The scan visits every version that exists when it
+/// begins and is not compacted in the meantime.
 /// </summary>
 internal sealed class ValueScan
 {
@@ -15,7 +16,7 @@ internal sealed class ValueScan
 
     private KeyVersion? _last;
 
-    /// <summary>The scan has not begun this key, or any later one.</summary>
+    /// <summary>The lowest key that the scan has not started yet.</summary>
     public byte[] NextKey { get; set; } = [];
 
     public bool IsFinished { get; private set; }

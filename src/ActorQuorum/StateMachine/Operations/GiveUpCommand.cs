@@ -7,15 +7,23 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// <see cref="CommandKind.GiveUpValues"/> (docs/operate/corruption.md). Its bytes are the blocked entry (8 bytes), and
-/// for each value its revision (8 bytes), the length of its key (4 bytes) and the key. It never has an envelope, so its prefix identifies
-/// it.
+/// The <see cref="CommandKind.GiveUpValues"/> command, with which an operator discards values that are corrupt on every member, in order to
+/// unblock the cluster.
 /// </summary>
-/// <param name="BlockedIndex">The earlier entry that is refused and gives up the values, or zero, or <see cref="WhenNeeded"/>.</param>
-/// <param name="Values">The versions whose values are lost.</param>
+/// <remarks>
+/// It is encoded as the blocked log index (8 bytes), and then for each value its revision (8 bytes), key length (4 bytes) and key. It never
+/// has a deduplication envelope, so its prefix identifies it.
+/// </remarks>
+/// <param name="BlockedIndex">
+/// The log index of the earlier entry that needs the values. All members reject that entry, and discard the values in its place. Zero if no
+/// entry is blocked, or <see cref="WhenNeeded"/>.
+/// </param>
+/// <param name="Values">The key and revision of each lost value.</param>
 internal sealed record GiveUpCommand(long BlockedIndex, ImmutableArray<(byte[] Key, long Revision)> Values)
 {
-    /// <summary>Any earlier entry that needs one of the values is refused. Only the log of a new cluster of one can have this.</summary>
+    /// <summary>
+    /// Rejects any earlier entry that needs one of the values. Only the log of a new single-member cluster can contain this.
+    /// </summary>
     public const long WhenNeeded = -1;
 
     /// <summary>Deleting this many keys takes about a millisecond.</summary>
@@ -88,7 +96,9 @@ internal sealed record GiveUpCommand(long BlockedIndex, ImmutableArray<(byte[] K
     }
 }
 
-/// <summary>A command in this node's log that changes the effect of an earlier entry.</summary>
+/// <summary>
+/// A <see cref="GiveUpCommand"/> in this node's log that names a blocked entry, and so changes the effect of that earlier entry.
+/// </summary>
 internal sealed record LoggedGiveUp(long Index, long Term, GiveUpCommand Command, bool IsCommitted = false)
 {
     /// <summary>Returns null for any other entry.</summary>

@@ -5,15 +5,16 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// Reads and writes <see cref="CommandKind.PutBatch"/>: puts that a node has received together. Each put is a whole command, with its
-/// caller and its client's number, after a length of two bytes. Only plain puts are allowed, because they read no value and no lease.
+/// Encodes and enumerates a <see cref="CommandKind.PutBatch"/> command, which combines puts that a node received together into one log
+/// entry. Each put is stored as a two-byte length and a complete command, including its caller and its sequence number for deduplication.
+/// Only plain puts are allowed, which read no value and use no lease.
 /// </summary>
 internal struct PutBatch(ReadOnlyMemory<byte> request)
 {
-    /// <summary>Nothing interrupts a batch while it is applied.</summary>
+    /// <summary>Limits how long a batch takes, because applying it cannot be interrupted.</summary>
     public const int MaxPuts = 256;
 
-    /// <summary>Limits the whole command, so that a batch is a small request everywhere.</summary>
+    /// <summary>Limits the whole command, so that every component treats a batch as a small request.</summary>
     public const int MaxBytes = 15 << 10;
 
     /// <summary>A larger put gains little from a batch.</summary>
@@ -25,16 +26,18 @@ internal struct PutBatch(ReadOnlyMemory<byte> request)
 
     private ReadOnlyMemory<byte> _rest = request;
 
-    /// <summary>A command. It is empty if the batch ends in the middle of it.</summary>
+    /// <summary>The current put command. It is empty if the batch is truncated.</summary>
     public ReadOnlyMemory<byte> Current { get; private set; }
 
     public static bool Is(ReadOnlySpan<byte> command) => command is [_, (byte)CommandKind.PutBatch, ..];
 
-    /// <summary>Returns how many commands a command stands for.</summary>
+    /// <summary>Returns the number of puts in a batch, or 1 for any other command.</summary>
     public static int CountIn(ReadOnlyMemory<byte> command) =>
         Is(command.Span) && Command.TryDecode(command, out _, out var request) ? new PutBatch(request).Count() : 1;
 
-    /// <summary>The leader admits the puts of a journal by their keys, so these stay alone.</summary>
+    /// <summary>
+    /// Whether a command can be batched. Puts of journal keys cannot, because the leader's admission control examines their keys.
+    /// </summary>
     public static bool CanContain(ReadOnlyMemory<byte> command) =>
         command.Length <= MaxPutBytes && TryRead(command, out var put) && !Horizon.IsJournal(put.Fields.Key.Span);
 
@@ -53,7 +56,7 @@ internal struct PutBatch(ReadOnlyMemory<byte> request)
     /// <summary>Returns what a put adds to the size of a batch.</summary>
     public static int Measure(ReadOnlyMemory<byte> put) => LengthBytes + put.Length;
 
-    /// <summary>Returns the command, after <paramref name="roomBytes"/> of free room.</summary>
+    /// <summary>Encodes a batch, preceded by <paramref name="roomBytes"/> unused bytes that the caller can fill.</summary>
     public static byte[] Encode<T>(ReadOnlySpan<T> puts, Func<T, ReadOnlyMemory<byte>> getCommand, int roomBytes = 0)
     {
         var sizeBytes = roomBytes + Command.PrefixBytes;
@@ -91,5 +94,7 @@ internal struct PutBatch(ReadOnlyMemory<byte> request)
     }
 }
 
-/// <summary>The parts of one put in a batch. <paramref name="Number"/> is set if the client has numbered the put.</summary>
+/// <summary>
+/// One decoded put of a batch. <paramref name="Number"/> is its position in the client's write session, or null if it has none.
+/// </summary>
 internal readonly record struct BatchedPut(WriteNumber? Number, Caller Caller, ReadOnlyMemory<byte> Request, PutFields Fields);

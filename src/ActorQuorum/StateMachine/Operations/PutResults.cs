@@ -4,9 +4,9 @@ using ActorQuorum.Platform;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// The results of a <see cref="PutBatch"/>, as the payload of one result. A put that has made the next revision is not listed, so the
-/// payload is usually empty. Every other put is a protobuf field 1 with these fields: 1 its position, 2 its code, 3 its revision, and
-/// 4 its error, unless that is the error of the put listed before it.
+/// Encodes the results of the puts in a <see cref="PutBatch"/> as the payload of the batch's single result. A put that simply created the
+/// next revision is not listed, so the payload is usually empty. Every other put (a failure or a duplicate) is a protobuf field 1 with
+/// these fields: 1 position, 2 status code, 3 revision, and 4 error text, which is omitted if it equals the previous one.
 /// </summary>
 internal static class PutResults
 {

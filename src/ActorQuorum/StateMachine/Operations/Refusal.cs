@@ -3,11 +3,11 @@ using ActorQuorum.Etcd;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// The reason why a request is refused, as the gRPC code and message that etcd clients expect. The refusal is the same on every node,
-/// whether the client-facing server or the state machine detects the problem. Methods that return a nullable refusal return null on
+/// The reason why a request is rejected, as the gRPC status code and message that etcd clients expect. The rejection is the same on every
+/// node, whether the client-facing server or the state machine detects the problem. Methods that return a nullable rejection return null on
 /// success.
 /// </summary>
-/// <remarks>The results that are kept for retries store these texts, so rewording one changes the replicated state.</remarks>
+/// <remarks>The results that are remembered for retries include these texts, so rewording one changes the replicated state.</remarks>
 internal sealed record Refusal(int Code, string Error)
 {
     public const int MaxAnswerBytes = 512 << 20;
@@ -62,7 +62,7 @@ internal sealed record Refusal(int Code, string Error)
         ResourceExhausted,
         $"etcdserver: the answer exceeds {MaxAnswerBytes >> 20} MiB; ask for fewer keys at a time, or without values");
 
-    /// <summary>The receiving node refuses the txn before it reaches the log (see <see cref="RequestCost.IsExcessive"/>).</summary>
+    /// <summary>The receiving node rejects the txn before it reaches the log (see <see cref="RequestCost.IsExcessive"/>).</summary>
     public static Refusal TooMuchWork { get; } =
         new(InvalidArgument, "actorquorum: the transaction would visit too much data; use fewer or smaller ranges");
 
@@ -83,10 +83,10 @@ internal sealed record Refusal(int Code, string Error)
     public static Refusal AnswerNotKept { get; } =
         new(Unavailable, $"{EtcdErrors.TookEffect} in an earlier attempt, but its answer was too large to keep; read the keys instead");
 
-    /// <summary>This attempt had no effect, and the store no longer knows about earlier ones.</summary>
+    /// <summary>This attempt had no effect, and the store no longer remembers whether an earlier attempt did.</summary>
     public static Refusal SessionExpired { get; } = new(Unavailable, EtcdErrors.SessionExpired);
 
-    /// <summary>The request needs a damaged value, and had no effect.</summary>
+    /// <summary>The request needs a corrupt value that could not be repaired, and had no effect.</summary>
     public static Refusal ValueLost { get; } = new(
         DataLoss,
         "actorquorum: a value on this member's disk is damaged, and no other member has supplied it; `aq give-up` lists the lost "
@@ -100,9 +100,11 @@ internal sealed record Refusal(int Code, string Error)
     public static Refusal UnknownCommand { get; } =
         new(NotImplemented, "actorquorum: this version does not support this kind of command");
 
-    /// <summary>Returns why there was no memory for the answer to a query. The error is final if the answer can never fit.</summary>
-    /// <param name="sizeBytes">The size of the answer.</param>
-    /// <param name="maxBytes">The size of the largest answer of this kind that the budget can hold.</param>
+    /// <summary>
+    /// Returns the rejection for a query whose response did not fit into memory. It is not retryable if the response can never fit.
+    /// </summary>
+    /// <param name="sizeBytes">The size of the response.</param>
+    /// <param name="maxBytes">The size of the largest response of this kind that the budget can hold.</param>
     public static Refusal NoMemoryFor(long sizeBytes, long maxBytes) => sizeBytes <= maxBytes ? NoMemory : new(
         InvalidArgument,
         $"actorquorum: the answer has {sizeBytes} bytes, but this member has memory for {maxBytes}; "

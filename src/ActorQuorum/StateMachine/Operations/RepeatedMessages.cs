@@ -2,7 +2,10 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.StateMachine.Operations;
 
-/// <summary>The messages in a repeated field. Each is parsed when it is visited, so a list of any length takes no memory.</summary>
+/// <summary>
+/// Enumerates the messages in a repeated protobuf field, such as a transaction's operations. Each is parsed when it is visited, so a list
+/// of any length needs no memory.
+/// </summary>
 /// <param name="message">The well-formed message that contains the field.</param>
 /// <param name="number">The number of the field.</param>
 internal readonly struct RepeatedMessages<T>(ReadOnlyMemory<byte> message, int number)

@@ -6,8 +6,10 @@ using ActorQuorum.StateMachine.Index;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// Estimates whether a transaction visits many keys or copies a lot of data. The scan stops at the first limit it reaches. Estimates can
-/// differ between nodes, so they must never change the result of a committed command.
+/// Estimates how many keys and bytes a transaction will visit, by scanning its ranges until a limit is exceeded. The store uses it to move
+/// expensive writes off its thread (<see cref="IsExpensiveWrite"/>), and the receiving node uses it to reject excessive transactions before
+/// they reach the log (<see cref="IsExcessive"/>). Estimates can differ between nodes, so they must never change the result of a committed
+/// command.
 /// </summary>
 internal ref struct RequestCost
 {
@@ -39,7 +41,10 @@ internal ref struct RequestCost
     /// <summary>Whether reads of old revisions are measured. If false, they always count as over the limit.</summary>
     private bool ScansHistory { get; init; }
 
-    /// <summary>A write may load as many keys as a store without index files could hold. A fixed quota can exceed the heap.</summary>
+    /// <summary>
+    /// The memory limit for the keys that a write loads: as much as an in-memory store could hold. The configured quota alone is not a safe
+    /// limit, because it can exceed the heap.
+    /// </summary>
     private long MaxLoadedBytes { get; init; }
 
     /// <summary>Whether a command can grow the state. Other commands are accepted even when the store is out of space.</summary>
@@ -50,7 +55,10 @@ internal ref struct RequestCost
         kind is CommandKind.Put or CommandKind.PutBatch or CommandKind.LeaseGrant or CommandKind.Process or CommandKind.Append
         || (kind == CommandKind.Txn && TxnFields.Parse(request, out var txn) is null && txn.MaxPuts > 0 && !txn.HasConflict());
 
-    /// <summary>Every explicit revision counts as old, because the transaction's own writes create a newer one.</summary>
+    /// <summary>
+    /// Whether a transaction is too slow for the store's thread. A read at any explicit revision counts as historical, because the
+    /// transaction's own writes create a newer one.
+    /// </summary>
     public static bool IsExpensiveWrite(TxnFields txn, IKeyReader index)
     {
         if (txn.IsAlwaysCheap) return false;
@@ -58,7 +66,7 @@ internal ref struct RequestCost
         return !cost.TryAdd(txn.Body) || cost._ranges > MaxCheapWriteRanges;
     }
 
-    /// <summary>Whether a transaction must be refused. This check is itself expensive.</summary>
+    /// <summary>Whether a transaction must be rejected. This check is itself expensive.</summary>
     public static bool IsExcessive(TxnFields txn, IKeyReader index, long revision, long quotaBytes = long.MaxValue)
     {
         var maxKeys = AllowedKeys + (MaxPasses * (long)index.Live);
@@ -117,7 +125,8 @@ internal ref struct RequestCost
     {
         var readsValues = !range.CountOnly && (!range.KeysOnly || range.SortTarget == SortTarget.Value);
 
-        // Every member loads the keys up to twice the limit of such a range, whether or not it builds the response.
+        // For a sorted, filtered or historical range in a write, every member loads up to twice the limit in keys, even if it builds no
+        // response.
         if (ScansHistory && _revision == IKeyReader.Newest && (!range.IsInKeyOrder || range.Revision > 0)
             && range.Limit > 0 && !FitsIntoMemory(range))
             return false;
@@ -137,7 +146,7 @@ internal ref struct RequestCost
     {
         if (!interval.IsSingle) _ranges++;
 
-        // Looking for a key costs as much as the operation itself.
+        // Do not look up a single key, because that would cost as much as the operation itself.
         if (interval.IsSingle && !readsValues && !ScansHistory)
         {
             _keysLeft--;

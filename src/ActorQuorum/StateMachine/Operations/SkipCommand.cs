@@ -4,7 +4,10 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Operations;
 
-/// <summary>Encodes <see cref="CommandKind.SkipRevisions"/>: the target (8 bytes) and the fallback (8 bytes).</summary>
+/// <summary>
+/// Encodes and decodes <see cref="CommandKind.SkipRevisions"/>, which advances the store's revision after a restore, past any that the
+/// original cluster may have issued. Its payload is a <see cref="NumberSkip"/>: the target (8 bytes) and the fallback (8 bytes).
+/// </summary>
 internal static class SkipCommand
 {
     private const int SizeBytes = 2 * sizeof(long);

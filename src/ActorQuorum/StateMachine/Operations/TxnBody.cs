@@ -1,6 +1,9 @@
 namespace ActorQuorum.StateMachine.Operations;
 
-/// <summary>A well-formed TxnRequest, which may be nested in another. It is read in place.</summary>
+/// <summary>
+/// A view of a well-formed etcd <c>TxnRequest</c>, which may be nested in another. It reads the comparisons and branches directly from the
+/// encoded bytes.
+/// </summary>
 internal readonly struct TxnBody(ReadOnlyMemory<byte> message)
 {
     public const int CompareField = 1;

@@ -3,8 +3,8 @@ using ActorQuorum.Commands;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// Finds out whether a txn can put a key twice, or both put and delete a key. As in etcd, two conflicts go undetected: a nested delete that
-/// follows a nested put of the same key, and a put that overlaps an open-ended delete (whose range_end is a zero byte).
+/// Detects whether a txn can put a key twice, or both put and delete a key, which etcd rejects. As in etcd, two conflicts go undetected: a
+/// nested delete that follows a nested put of the same key, and a put that overlaps an open-ended delete (whose range_end is a zero byte).
 /// </summary>
 /// <remarks>
 /// The keys of all puts are sorted, so each write covers a range of positions in that list. The search visits the writes and marks what
@@ -13,7 +13,7 @@ namespace ActorQuorum.StateMachine.Operations;
 /// </remarks>
 internal sealed class TxnConflicts
 {
-    /// <summary>A <see cref="Slice"/> and a counter.</summary>
+    /// <summary>The memory needed for each put: a <see cref="Slice"/> and a counter.</summary>
     public const int BytesPerPut = 3 * sizeof(int);
 
     private readonly ReadOnlyMemory<byte> _request;

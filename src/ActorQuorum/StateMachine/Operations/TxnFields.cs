@@ -3,8 +3,9 @@ using System.Diagnostics;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// A validated TxnRequest. A request can have hundreds of thousands of parts, and every member must apply it whatever its memory. So no
-/// tree of objects is built: one pass finds the <see cref="TxnShape"/>, and all other code reads the parts in place.
+/// A validated etcd <c>TxnRequest</c>. A request can have hundreds of thousands of parts, and every member must be able to apply it however
+/// little memory it has. No object tree is therefore built: one pass computes the <see cref="TxnShape"/>, and all other code reads the
+/// parts from the encoded bytes.
 /// </summary>
 internal readonly struct TxnFields
 {
@@ -14,7 +15,7 @@ internal readonly struct TxnFields
     /// </summary>
     public const int OperationLimit = 128;
 
-    /// <summary>The limit for a request that begins with <see cref="WideMark"/>.</summary>
+    /// <summary>The operation limit for a "wide" request, which is one that begins with <see cref="WideMark"/>.</summary>
     public const int WideLimit = 1_000_000;
 
     private readonly TxnShape _shape;
@@ -25,7 +26,10 @@ internal readonly struct TxnFields
         _shape = shape;
     }
 
-    /// <summary>A server adds this to a request above the usual limit. No protobuf message begins with a zero.</summary>
+    /// <summary>
+    /// The prefix that a server adds to a request which it has accepted above the usual limit. It is unambiguous, because no protobuf
+    /// message begins with a zero byte.
+    /// </summary>
     public static ReadOnlySpan<byte> WideMark => "\0wide"u8;
 
     public TxnBody Body { get; }
@@ -61,7 +65,7 @@ internal readonly struct TxnFields
         ? Parse(request[WideMark.Length..], WideLimit, out fields)
         : Parse(request, OperationLimit, out fields);
 
-    /// <summary>Reads a client's message in the same way.</summary>
+    /// <summary>Parses a client's message, which has no prefix, against the given operation limit.</summary>
     public static Refusal? Parse(ReadOnlyMemory<byte> message, int limit, out TxnFields fields)
     {
         fields = default;
@@ -88,7 +92,7 @@ internal readonly struct TxnFields
 
     private static Refusal? FindRefusal(RepeatedMessages<TxnOperation> branch, int limit, int nestedLeft)
     {
-        // Nested txns have the usual limit along each path of a wide txn too.
+        // Even in a wide txn, the number of nested txns along each path has the usual limit.
         foreach (var operation in branch)
             if (operation.Kind == TxnOperationKind.Txn)
                 nestedLeft--;

@@ -59,7 +59,7 @@ internal struct TxnOperation : IWireFields
                 traits = new(delete.WantsPrevious, delete.Interval.IsSingle);
                 return refusal;
             default:
-                // etcd has this error for an empty operation.
+                // etcd returns this error for an empty operation.
                 traits = default;
                 return Refusal.NoSuchKey;
         }

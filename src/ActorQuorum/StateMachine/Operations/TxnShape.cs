@@ -3,15 +3,19 @@ using ActorQuorum.Platform;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// The result of one pass over a txn, including its nested txns. It has the same size for any request. An operation and a branch
-/// have a shape too, and the shape of a txn combines those of its two branches.
+/// Summary statistics of an etcd transaction and its nested txns, such as its operation count and whether it writes.
+/// <see cref="TxnFields"/> computes them in one pass over the encoded request, in constant memory, to validate and classify it. Each
+/// operation and branch has a shape too, and the shape of a txn combines those of its two branches.
 /// </summary>
 internal struct TxnShape
 {
-    /// <summary>A branch that returns more keys than this needs an estimate of its cost.</summary>
+    /// <summary>A branch with more operations that return keys counts as <see cref="HasVariableCost"/>.</summary>
     private const int MaxUncountedValues = 2;
 
-    /// <summary>The limit on operations that the txn needs. A nested txn adds its own need to that of its parent.</summary>
+    /// <summary>
+    /// The operation count that is checked against the limit, as in etcd: the size of the largest list (comparisons or either branch), plus
+    /// the width of the widest nested txn.
+    /// </summary>
     public int Width { get; private set; }
 
     /// <summary>The largest number of nested txns in the branches that lead to one operation.</summary>
@@ -20,10 +24,10 @@ internal struct TxnShape
     /// <summary>The puts in all branches.</summary>
     public int Puts { get; private set; }
 
-    /// <summary>The most puts that can run.</summary>
+    /// <summary>The maximum number of puts that one execution can run.</summary>
     public int MaxPuts { get; private set; }
 
-    /// <summary>The most puts and deletes that can run.</summary>
+    /// <summary>The maximum number of puts and deletes that one execution can run.</summary>
     public int MaxWrites { get; private set; }
 
     /// <summary>Whether a comparison or an operation is invalid.</summary>
@@ -35,7 +39,7 @@ internal struct TxnShape
     /// <summary>Whether the cost depends on the stored data, unlike that of a compare-and-swap.</summary>
     public bool HasVariableCost { get; private set; }
 
-    /// <summary>Returns false if the message is malformed. Parts beyond a limit are not parsed, because the txn will be refused.</summary>
+    /// <summary>Returns false if the message is malformed. Parts beyond a limit are not parsed, because the txn will be rejected.</summary>
     public static bool TryRead(ReadOnlyMemory<byte> message, int depthLeft, int limit, out TxnShape shape)
     {
         shape = default;

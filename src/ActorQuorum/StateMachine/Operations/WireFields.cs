@@ -3,13 +3,17 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.StateMachine.Operations;
 
-/// <summary>The fields of one kind of message. They are read without copying the message.</summary>
+/// <summary>
+/// A struct that holds the fields of one kind of protobuf request. The state machine parses requests this way, instead of with generated
+/// classes, to avoid allocating and copying.
+/// </summary>
 internal interface IWireFields
 {
     /// <summary>Reads the current field. Returns false if it is unknown. Byte fields are slices of <paramref name="message"/>.</summary>
     bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message);
 }
 
+/// <summary>Parses a protobuf message into an <see cref="IWireFields"/> struct.</summary>
 internal static class WireFields
 {
     /// <summary>Reads all known fields and skips the others. Returns false if the bytes are not a valid message.</summary>

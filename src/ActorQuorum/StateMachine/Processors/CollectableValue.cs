@@ -4,8 +4,9 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.StateMachine.Processors;
 
 /// <summary>
-/// A value that the garbage collector can free while a processor still refers to it. It is read again when it is needed. So a handler that
-/// collects the values of a large range cannot exhaust the memory.
+/// A stored value that the garbage collector can free while a processor (a user-defined command handler) still refers to it. The bytes are
+/// held through a weak reference and read again on demand, so that a handler that keeps the values of a large range cannot exhaust the
+/// memory.
 /// </summary>
 internal sealed class CollectableValue : MemoryManager<byte>
 {

@@ -1,8 +1,8 @@
 namespace ActorQuorum.StateMachine.Processors;
 
 /// <summary>
-/// Thrown when the log contains a command for a processor that this node does not have. The other members apply the command, so the node
-/// must stop. Otherwise its state would differ from theirs.
+/// Thrown when the log contains a command for a processor (a user-defined command handler) that this node does not have. The other members
+/// apply the command, so this node must stop, or its state would diverge from theirs.
 /// </summary>
 internal sealed class MissingProcessorException(string name, long index) : Exception(
     $"entry {index} of the log needs the processor '{name}', which this application does not have; "

@@ -5,14 +5,15 @@ using Google.Protobuf;
 namespace ActorQuorum.StateMachine.Processors;
 
 /// <summary>
-/// Cuts an <see cref="OutcomeBatch"/> into commands, and joins them again. A handler may write more than one message can carry. The parts
-/// are consecutive entries, and only the last one has an effect. Each begins with the numbers of the parts before and after it.
+/// Splits an <see cref="OutcomeBatch"/> (the writes and results of user-defined command handlers) into several log entries and reassembles
+/// it, because a handler may write more than one message can carry. The parts are consecutive entries, and only the last has an effect.
+/// Each part begins with the number of parts before it and the number after it.
 /// </summary>
 internal sealed class OutcomeParts
 {
     private readonly List<ReadOnlyMemory<byte>> _earlier = [];
 
-    /// <summary>The entries of the newest batch that further parts should follow.</summary>
+    /// <summary>The log indexes of the parts received so far of the newest multi-part batch, excluding its final part.</summary>
     private (long First, long Last) _open = (0, -1);
 
     public static bool Is(ReadOnlySpan<byte> command) => command is [_, (byte)CommandKind.Outcomes, ..];
@@ -36,10 +37,13 @@ internal sealed class OutcomeParts
         return commands;
     }
 
-    /// <summary>Whether more parts should follow this entry. A snapshot does not contain parts, so none may end there.</summary>
+    /// <summary>
+    /// Whether more parts should follow this entry. No snapshot may end at such an entry, because snapshots do not contain incomplete
+    /// batches.
+    /// </summary>
     public bool IsOpenAt(long index) => index >= _open.First && index <= _open.Last;
 
-    /// <summary>Takes the part in an entry. Returns the batch after its last part, and otherwise null.</summary>
+    /// <summary>Adds the part in a log entry. Returns the batch if this is its last part, and otherwise null.</summary>
     public OutcomeBatch? Add(long index, ReadOnlyMemory<byte> request)
     {
         // A new leader can replace the last parts of a batch, which then has no effect.

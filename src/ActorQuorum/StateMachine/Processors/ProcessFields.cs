@@ -8,7 +8,8 @@ using Google.Protobuf;
 namespace ActorQuorum.StateMachine.Processors;
 
 /// <summary>
-/// The fields of a processor command (ProcessRequest in writes.proto). Byte fields are slices of the request.
+/// The fields of a command that invokes a processor, which is a user-defined command handler (ProcessRequest in writes.proto). Byte fields
+/// are slices of the request.
 /// </summary>
 internal struct ProcessFields : IWireFields
 {

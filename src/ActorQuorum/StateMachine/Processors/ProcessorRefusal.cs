@@ -5,8 +5,8 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.StateMachine.Processors;
 
 /// <summary>
-/// The errors of processor commands, with their gRPC codes. They must be the same on every node, so they contain no text from
-/// exceptions other than <see cref="ProcessorException"/>.
+/// The errors of processor commands (calls of user-defined handlers), with their gRPC codes. They must be the same on every node, so they
+/// contain no text from exceptions other than <see cref="ProcessorException"/>.
 /// </summary>
 internal static class ProcessorRefusal
 {

@@ -5,7 +5,10 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Processors;
 
-/// <summary>Runs one processor command. All its writes share one new revision.</summary>
+/// <summary>
+/// Executes one call of a processor (a user-defined command handler) against a key index, as a transaction. All its writes share one new
+/// revision, and they are reverted if the handler throws or exceeds a limit.
+/// </summary>
 internal sealed class ProcessorRun(IKeyIndex index, long revision, ProcessorSet processors)
 {
     [ThreadStatic]
@@ -15,10 +18,13 @@ internal sealed class ProcessorRun(IKeyIndex index, long revision, ProcessorSet 
 
     public bool HasChanged { get; private set; }
 
-    /// <summary>Whether the index is a private copy. Otherwise it is the store's, and every member must get the same result.</summary>
+    /// <summary>
+    /// Whether the index is a scratch copy (see <see cref="ProcessorDraft"/>). Otherwise the writes go to the store, and every member must
+    /// get the same result.
+    /// </summary>
     public bool IsDraft { get; init; }
 
-    /// <summary>Runs a command. Returns null, or the reason why it was refused. A refused command changes nothing.</summary>
+    /// <summary>Runs a command. Returns null on success, or else the rejection, in which case nothing has changed.</summary>
     /// <exception cref="MissingProcessorException">This node does not have the processor and must stop.</exception>
     public Refusal? Execute(in ProcessFields fields, long logIndex)
     {
@@ -74,7 +80,8 @@ internal sealed class ProcessorRun(IKeyIndex index, long revision, ProcessorSet 
         }
         catch (Exception e) when (IsDraft || e is not (OutOfMemoryException or InsufficientExecutionStackException))
         {
-            // Running out of memory or stack depends on the machine. In the store's index, those exceptions stop the node.
+            // Running out of memory or stack depends on the machine, so outside a draft the filter above lets those exceptions stop the
+            // node.
             if (transaction.ExceededLimit is { } overrun) return ProcessorRefusal.RefusedByHandler(name, overrun);
             if (transaction.Unavailable is not null) return null;
             if (e is ProcessorException) return ProcessorRefusal.RefusedByHandler(name, e.Message);

@@ -5,7 +5,9 @@ using ActorQuorum.Processors;
 
 namespace ActorQuorum.StateMachine.Processors;
 
-/// <summary>The processors of a node, by name. They cannot change while the node runs.</summary>
+/// <summary>
+/// The processors (user-defined command handlers) that are registered on a node, by name. They cannot change while the node runs.
+/// </summary>
 /// <param name="handlers">The handlers by name.</param>
 /// <param name="onFailed">Called when a handler fails, with its name, the index of the command and the exception.</param>
 internal sealed class ProcessorSet(
@@ -18,13 +20,16 @@ internal sealed class ProcessorSet(
 
     public static ProcessorSet None { get; } = new([]);
 
-    /// <summary>Called with the processor's name and the log index when a command without an outcome has read a truncated range.</summary>
+    /// <summary>
+    /// Called with the processor's name and the log index when a command that was logged below feature level 11 has read a range that was
+    /// cut off at <see cref="ProcessorTransaction.LegacyRangeLimit"/>.
+    /// </summary>
     public Action<string, long> OnRangeTruncated { get; init; } = static (_, _) => { };
 
     /// <summary>The names, in ordinal order.</summary>
     public ImmutableArray<string> Names { get; } = [.. handlers.Select(handler => handler.Key).Order(StringComparer.Ordinal)];
 
-    /// <remarks><paramref name="names"/> must be sorted in ordinal order.</remarks>
+    /// <summary>Whether a list of processor names, which must be in ordinal order, contains a name.</summary>
     public static bool Contains(ImmutableArray<string> names, string name) => names.BinarySearch(name, StringComparer.Ordinal) >= 0;
 
     public bool TryFind(string name, [NotNullWhen(true)] out ProcessorHandler? handler) => _handlers.TryGetValue(name, out handler);

@@ -8,8 +8,9 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Processors;
 
 /// <summary>
-/// Gives a processor access to the key-value store. Reads see the command's own writes. All writes get one revision. They are discarded if
-/// the handler throws or exceeds a limit. The limits are the same on every node.
+/// Gives a processor (a user-defined command handler, see <see cref="ProcessorHandler"/>) transactional access to the key-value store.
+/// Reads see the command's own writes. All writes get one revision, and are discarded if the handler throws or exceeds a limit. The limits
+/// are the same on every node. Use the transaction only on the handler's thread, and only until the handler returns.
 /// </summary>
 public sealed class ProcessorTransaction
 {
@@ -24,10 +25,15 @@ public sealed class ProcessorTransaction
     /// <summary>The maximum size of a result.</summary>
     public const int ResultLimitBytes = 1 << 20;
 
-    /// <summary>Of the values that a handler reads from the disk, it can keep this many bytes in memory.</summary>
+    /// <summary>
+    /// The total size of values from the disk that a handler can hold strongly. Further values are wrapped in a
+    /// <see cref="CollectableValue"/>.
+    /// </summary>
     internal const int KeptReadBytes = 4 << 20;
 
-    /// <summary>The default limit of a range in the releases whose log has commands without outcomes.</summary>
+    /// <summary>
+    /// The default range limit of older releases, in which every member ran the handler. It still applies when their commands are replayed.
+    /// </summary>
     internal const int LegacyRangeLimit = 1000;
 
     private readonly IKeyIndex _index;
@@ -111,7 +117,7 @@ public sealed class ProcessorTransaction
         if (IsDraft) return Range(range, int.MaxValue);
         var first = Range(range, LegacyRangeLimit);
 
-        // This count is not charged as an operation, because that could fail a command that has succeeded before.
+        // Do not charge this count as an operation, because that could fail a command that succeeded in an older release.
         if (first.Count == LegacyRangeLimit)
             HasTruncatedRange |= Guard(range.Interval, static (index, keys) => index.Count(keys)) > LegacyRangeLimit;
         return first;
@@ -158,7 +164,9 @@ public sealed class ProcessorTransaction
     private KeyVersion? Find(Bytes key) =>
         Guard(key, static (index, key) => index.TryFind(key.Span, out var found) ? found.Newest : null);
 
-    /// <summary>Remembers a failed read, because the handler may catch the exception.</summary>
+    /// <summary>
+    /// Accesses the index and records a failed read in <see cref="Unavailable"/>, because the handler may catch the exception.
+    /// </summary>
     private T Guard<TState, T>(TState state, Func<IKeyIndex, TState, T> read)
     {
         try

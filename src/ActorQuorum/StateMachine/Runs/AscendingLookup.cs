@@ -3,12 +3,12 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
-/// Finds many keys in ascending order. A search descends the tree of each run, so it is cheaper to read on while the keys lie close
-/// together.
+/// Looks up many keys in ascending order in the layers of the LSM tree, such as the keys of a lease. A point lookup descends the B-tree of
+/// every run, so after several lookups this class switches to a sequential scan, for as long as the keys are close together.
 /// </summary>
 internal sealed class AscendingLookup(RunSet runs) : IDisposable
 {
-    /// <summary>Starting a scan costs a few searches, and is in vain if the keys lie far apart.</summary>
+    /// <summary>Starting a scan costs as much as a few lookups, and is wasted if the keys are far apart.</summary>
     private const int SearchesBeforeScan = 32;
 
     private const int MaxRowsPerKey = 8;
@@ -19,7 +19,7 @@ internal sealed class AscendingLookup(RunSet runs) : IDisposable
     private SortedMerge<KeyVersion>? _heads;
     private int _searches;
 
-    /// <summary>Like <see cref="RunSet.FindLive"/>. The key must be above all earlier ones.</summary>
+    /// <summary>Like <see cref="RunSet.FindLive"/>. The key must be greater than all earlier keys.</summary>
     public KeyVersion? FindLive(byte[] key)
     {
         if (_searches >= SearchesBeforeScan && runs.CursorBytes is > 0 and <= MaxCursorBytes)

@@ -4,8 +4,9 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
-/// Remembers some ranges in which a <see cref="RunSet"/> has no live key. The keys of locks, elections and queues live only briefly, so
-/// reads of their ranges then need only the tree. Any thread can use this class.
+/// A direct-mapped cache of key ranges in which the older layers of the LSM tree (a <see cref="RunSet"/>) have no live key. The keys of
+/// locks, elections and queues are short-lived, so with this cache a read of their ranges needs only the memtable. Any thread can use this
+/// class.
 /// </summary>
 internal sealed class EmptyRanges
 {

@@ -3,13 +3,19 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Runs;
 
-/// <summary>A run in index files, which follow each other in key order. A key can continue in the next file.</summary>
+/// <summary>
+/// A sorted run: one on-disk layer of the LSM tree. It is a sequence of SSTables, or parts of them (<see cref="FileSlice"/>), in key order.
+/// The versions of one key can continue in the next file. Instances are immutable.
+/// </summary>
 internal sealed class FileRun : IKeyRun
 {
-    /// <summary>A read of the changes keeps this much memory in open files, and searches again in the others.</summary>
+    /// <summary>
+    /// The memory limit for the file cursors that <see cref="Changes"/> keeps open. Beyond it, a cursor is closed and later reopened with a
+    /// seek.
+    /// </summary>
     private const long MaxCursorBytes = 4 << 20;
 
-    /// <summary>The net number of keys before each slice, and in all of them.</summary>
+    /// <summary>Prefix sums of the slices' <see cref="ILayer.NetKeys"/>. The last element is the total.</summary>
     private readonly int[] _netBefore;
 
     public FileRun(IEnumerable<KeyFile> files)
@@ -18,7 +24,7 @@ internal sealed class FileRun : IKeyRun
     }
 
     /// <param name="slices">The slices.</param>
-    /// <param name="bytes">The size of their versions. Null if the files are whole.</param>
+    /// <param name="bytes">The size of the slices' versions, or null if they are whole files.</param>
     /// <param name="pendingInputs">See <see cref="PendingInputs"/>.</param>
     public FileRun(ImmutableArray<FileSlice> slices, StoredBytes? bytes, int pendingInputs = 0)
     {
@@ -52,7 +58,8 @@ internal sealed class FileRun : IKeyRun
     public ImmutableArray<KeyFile> Files { get; }
 
     /// <summary>
-    /// Zero, unless this run is the output of an unfinished merge. It then has the lower keys, and this many layers below it have the rest.
+    /// Zero, unless this run is the output of an unfinished merge (LSM compaction). It then holds the lower keys, and this many layers
+    /// below it hold the keys that remain to be merged.
     /// </summary>
     public int PendingInputs { get; }
 
@@ -72,14 +79,14 @@ internal sealed class FileRun : IKeyRun
     /// <summary>An estimate of the part of <see cref="FileBytes"/> that no merge has cut off.</summary>
     public long UsedBytes { get; }
 
-    /// <summary>The part of <see cref="UsedBytes"/> in the tables of changes.</summary>
+    /// <summary>The part of <see cref="UsedBytes"/> that the files' by-revision change tables occupy.</summary>
     public long ChangeBytes { get; }
 
     /// <inheritdoc cref="KeyFile.CursorBytes"/>
     public long CursorBytes { get; }
 
-    /// <summary>Returns the part after a cut.</summary>
-    /// <param name="cut">The cut.</param>
+    /// <summary>Returns the part of the run after a position.</summary>
+    /// <param name="cut">The position.</param>
     /// <param name="cutBytes">The size of the versions before it.</param>
     public FileRun After(Cut cut, StoredBytes cutBytes)
     {
@@ -95,7 +102,7 @@ internal sealed class FileRun : IKeyRun
         return With([.. before, .. after]);
     }
 
-    /// <summary>Returns the run with other slices, which have no more versions than its own.</summary>
+    /// <summary>Returns a copy with other slices, which must not contain more versions than the current ones.</summary>
     public FileRun With(ImmutableArray<FileSlice> slices)
     {
         var ofFiles = new FileRun(slices, bytes: null).Bytes;
@@ -137,7 +144,10 @@ internal sealed class FileRun : IKeyRun
     public StoredBytes MeasureHistory(long afterRevision) =>
         Slices.Aggregate(default(StoredBytes), (sum, slice) => sum + slice.MeasureHistory(afterRevision));
 
-    /// <summary>Each file can have changes of each revision. The order of the files is that of their keys within one revision.</summary>
+    /// <summary>
+    /// Merges the files' change lists by revision, because any file can have changes of any revision. Within one revision, file order is
+    /// key order.
+    /// </summary>
     public IEnumerable<KeyChange> Changes(long fromRevision, KeyRange keys)
     {
         var waiting = new PriorityQueue<int, (long Revision, int Slice)>();
@@ -176,7 +186,7 @@ internal sealed class FileRun : IKeyRun
         }
     }
 
-    /// <summary>Returns a slice before which all slices end below a key.</summary>
+    /// <summary>Returns the position of the first slice that does not end before a key.</summary>
     private int FindSlice(ReadOnlySpan<byte> key)
     {
         var low = 0;
@@ -193,7 +203,7 @@ internal sealed class FileRun : IKeyRun
 
     private IEnumerable<FileSlice> ListFrom(ReadOnlySpan<byte> key) => Slices.Skip(FindSlice(key));
 
-    /// <summary>The first slice with a version after the cut is the only one that the cut can divide.</summary>
+    /// <summary>Lists the slices after a position. Only the first of them can need to be trimmed.</summary>
     private IEnumerable<FileSlice> ListAfter(Cut cut)
     {
         for (var at = FindSlice(cut.Key); at < Slices.Length; at++)

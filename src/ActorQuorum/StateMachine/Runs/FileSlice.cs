@@ -4,12 +4,13 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
-/// The part of an index file that a run uses. Usually that is the whole file. A merge cuts off the part that it has rewritten, and a
-/// repair cuts out the part that it has replaced. Its methods are those of <see cref="IKeyRun"/>.
+/// The key range of an SSTable that a <see cref="FileRun"/> uses, which is usually the whole file. Files are immutable, so a merge (LSM
+/// compaction) narrows the slice to exclude what it has rewritten, and a repair excludes what it has replaced. The read methods follow the
+/// contract of <see cref="IKeyRun"/>.
 /// </summary>
 internal sealed class FileSlice
 {
-    /// <summary>The first key's versions above this revision are cut off.</summary>
+    /// <summary>The slice excludes the first key's versions above this revision.</summary>
     private readonly long _fromRevision;
 
     /// <summary>The net number of keys in the part of the file that lies before the slice.</summary>
@@ -54,7 +55,7 @@ internal sealed class FileSlice
         sink.WriteId(NetKeys);
     }
 
-    /// <summary>Returns the part after a cut, or null if that has no versions.</summary>
+    /// <summary>Returns the part after a position, or null if that part has no versions.</summary>
     public FileSlice? After(Cut cut)
     {
         if (!cut.IsAfter(Range.From, _fromRevision)) return this;
@@ -107,7 +108,7 @@ internal sealed class FileSlice
         : File.Changes(fromRevision, Range.Intersect(keys))
             .Where(change => !Start.IsAfter(change.Key, change.Revision) && !Range.EndsBefore(change.Key));
 
-    /// <summary>The file's sums cover all its keys, so a part of the file must add up its own changes.</summary>
+    /// <summary>The file's precomputed sums cover all its keys, so a partial slice must add up its own changes.</summary>
     public StoredBytes MeasureHistory(long afterRevision)
     {
         var ofFile = File.MeasureHistory(afterRevision);
@@ -125,7 +126,9 @@ internal sealed class FileSlice
 
     private bool IsCutKey(ReadOnlySpan<byte> key) => _fromRevision != IKeyRun.Newest && key.SequenceEqual(Range.From);
 
-    /// <summary>If a key has lost its newer versions, the newest remaining one is its head.</summary>
+    /// <summary>
+    /// Returns the head (see <see cref="IKeyRun"/>) of a key whose newer versions are excluded, which is its newest remaining version.
+    /// </summary>
     private KeyVersion? FindHeadAfter(Cut cut) => File.Find(cut.Key, cut.Revision) is { IsHead: true } head ? head : null;
 
     private IEnumerable<KeyVersion> ListHeadsOfCutKey()

@@ -6,17 +6,18 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
-/// Caches the keys that a small store finds in its index files. A store with few keys still has files if its history is long.
-/// Slots are never replaced, so the cache creates no long-lived garbage. Any thread can read.
+/// A row cache for point lookups in the SSTables of a store with few keys. Such a store still has SSTables if its history is long. The
+/// cache belongs to one immutable <see cref="RunSet"/>, so entries never become stale. They are never evicted either, so the cache creates
+/// no long-lived garbage. Any thread can read.
 /// </summary>
 internal sealed class FoundKeys
 {
     private const int MaxKeys = 32 << 10;
 
-    /// <summary>The limit for a key together with a value in its row.</summary>
+    /// <summary>The maximum size of a cached key together with its inline value.</summary>
     private const int MaxRowBytes = 256;
 
-    /// <summary>The most that a key takes: its row, its version and its slots.</summary>
+    /// <summary>The maximum memory for one entry: its row, its version object and its slots.</summary>
     private const int BytesPerKey = 448;
 
     /// <summary>This cache adds at most an eighth to <c>storage.cache-size</c>.</summary>
@@ -30,13 +31,13 @@ internal sealed class FoundKeys
 
     public FoundKeys(RunSet runs)
     {
-        // A tree that waits to be written has values that still move.
+        // Disable the cache while a memtable is waiting to be flushed, because its values can still move.
         var cacheBytes = runs.HasTrees || runs.Files.IsEmpty ? 0 : runs.Files[0].Store.Options.CacheBytes;
         _runs = runs;
         _keys = runs.NetKeys <= Math.Min(MaxKeys, cacheBytes / CacheDivisor / BytesPerKey) ? runs.NetKeys : 0;
     }
 
-    /// <summary>The memory when all keys have been found. It counts from the start, because any read can fill the cache.</summary>
+    /// <summary>The memory of a full cache. It is accounted for from the start, because any read can fill the cache.</summary>
     public long MaxBytes => (long)_keys * BytesPerKey;
 
     /// <summary>Gives the same result as <see cref="RunSet.FindLive"/>.</summary>
@@ -54,7 +55,7 @@ internal sealed class FoundKeys
         return _runs.FindLive(key);
     }
 
-    /// <summary>Each reader gets its own object, because healing a value changes the location in that object.</summary>
+    /// <summary>Each reader gets its own copy, because repairing a value changes the location in the version object.</summary>
     private static KeyVersion Copy(KeyVersion from)
     {
         var copy = from.Reference is { } reference
@@ -66,7 +67,8 @@ internal sealed class FoundKeys
 
     private KeyVersion? FindAndKeep(ReadOnlySpan<byte> key, ref KeyVersion? slot)
     {
-        // After one missed block, ValueStore.TryReadBlock refuses all others. So an older file cannot supply a stale version.
+        // The result is safe to cache: after one uncached block, ValueStore.TryReadBlock rejects all further reads, so an older file cannot
+        // supply a stale version.
         var found = _runs.FindLive(key);
         if (found is not null && key.Length + (found.Reference is null ? found.ValueLength : 0) <= MaxRowBytes)
             Interlocked.CompareExchange(ref slot, Copy(found), null);

@@ -3,15 +3,17 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
-/// An immutable part of the key index: an <see cref="IKeyRun"/> or a <see cref="Removal"/>. Layers lie on top of each other. A key's
-/// versions in one layer are newer than its versions in the layers below.
+/// An immutable layer of the key index's LSM tree: either an <see cref="IKeyRun"/>, which stores versions, or a <see cref="Removal"/>,
+/// which deletes ranges. A key's versions in one layer are newer than its versions in the layers below.
 /// </summary>
 internal interface ILayer
 {
     /// <summary>No version has a higher revision.</summary>
     long LastRevision { get; }
 
-    /// <summary>The number of live keys with this layer, minus the number without it.</summary>
+    /// <summary>
+    /// The change in the number of live keys that this layer causes: the keys that it creates, minus those that it deletes.
+    /// </summary>
     int NetKeys { get; }
 
     /// <summary>The size of all versions, including compacted ones.</summary>
@@ -21,13 +23,12 @@ internal interface ILayer
     StoredBytes MeasureHistory(long afterRevision);
 }
 
-/// <summary>
-/// A layer that stores versions, in memory or in files. A key's <em>head</em> is its newest version in a run, unless the key is deleted
-/// both there and below. So keys that come and go within a run cost nothing in a read of the newest revision.
-/// </summary>
+/// <summary>An LSM layer that stores key versions in key order: a memtable, or a sorted run of SSTables.</summary>
 /// <remarks>
-/// Any thread can read. A run can have versions that are compacted. A method that cannot read a file throws
-/// <see cref="Durability.Values.ValueUnavailableException"/>, and never returns a wrong result.
+/// A key's <em>head</em> is its newest version in the run. A tombstone counts as a head only if it hides a live version in an older layer,
+/// so keys that are created and deleted within one run cost nothing when the current state is read. Any thread can read. A run can contain
+/// compacted versions. A method that cannot read a file throws <see cref="Durability.Values.ValueUnavailableException"/>, and never returns
+/// a wrong result.
 /// </remarks>
 internal interface IKeyRun : ILayer
 {
@@ -45,8 +46,11 @@ internal interface IKeyRun : ILayer
     /// <summary>Lists the heads in key order.</summary>
     IEnumerable<KeyVersion> Heads(ReadOnlyMemory<byte> from);
 
-    /// <summary>Lists all versions by key, newest first. Those of the first key begin at a revision.</summary>
-    /// <remarks>The last version of each key knows whether the key is live below the run.</remarks>
+    /// <summary>
+    /// Lists all versions in key order, newest first within a key. For the key <paramref name="from"/>, versions newer than
+    /// <paramref name="revision"/> are skipped.
+    /// </summary>
+    /// <remarks>The oldest version of each key has a valid <see cref="KeyVersion.CoversLive"/>.</remarks>
     IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from, long revision);
 
     /// <summary>Lists the changes by revision and key. Compacted changes, and those of keys outside the range, can be missing.</summary>
@@ -56,7 +60,8 @@ internal interface IKeyRun : ILayer
     IEnumerable<byte[]> LeaseKeys(long lease, byte[] from);
 }
 
-/// <param name="Revision">The revision. A transaction can change a key more than once.</param>
+/// <summary>An entry in a layer's list of changes, which is ordered by revision and then by key.</summary>
+/// <param name="Revision">The revision. Several changes of the key in one transaction are combined.</param>
 /// <param name="Key">The key.</param>
 /// <param name="NetKeys">1 if the change creates the key, and -1 if it deletes it.</param>
 /// <param name="History">The size that compacting the change frees.</param>

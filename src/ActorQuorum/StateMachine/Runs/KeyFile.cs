@@ -8,12 +8,23 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
-/// Reads an index file (docs/internals/formats.md, "An index file"), as <see cref="IKeyRun"/> describes. <see cref="KeyFileWriter"/> writes
-/// its rows. The index uses a file through a <see cref="FileSlice"/>.
+/// Reads one SSTable (called an index file in messages and documents): an immutable file of key versions in the LSM tree.
+/// <see cref="KeyFileWriter"/> writes it, and the index uses it through a <see cref="FileSlice"/>. The read methods follow the contract of
+/// <see cref="IKeyRun"/>.
 /// </summary>
+/// <remarks>
+/// The file contains four B-tree tables:
+/// <list type="number">
+/// <item>Heads: the newest version of each key, unless it is a tombstone that hides nothing. Each row also has a running key count, so that
+/// ranges are counted without a scan.</item>
+/// <item>All other versions, by key.</item>
+/// <item>Changes by revision, for watches.</item>
+/// <item>Keys by lease.</item>
+/// </list>
+/// </remarks>
 internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary summary)
 {
-    // The flags of a version.
+    // The flags in a version's row.
     public const int IsLive = 1;
     public const int CoversLive = 2;
     public const int HasLease = 4;
@@ -22,13 +33,13 @@ internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary s
 
     private const int VerifiedBytes = 1 << 20;
 
-    /// <summary>After this many changes of other keys in one revision, a search is cheaper than reading on.</summary>
+    /// <summary>After this many changes outside the requested range in one revision, seeking is cheaper than scanning.</summary>
     private const int MaxUnwanted = 256;
 
-    private readonly Table _heads = new(store, file, summary.Roots[0]);
-    private readonly Table _others = new(store, file, summary.Roots[1]);
-    private readonly Table _changes = new(store, file, summary.Roots[2]);
-    private readonly Table _leaseKeys = new(store, file, summary.Roots[3]);
+    private readonly Table _heads = new(store, file, summary.Roots[KeyFileSummary.HeadsTable]);
+    private readonly Table _others = new(store, file, summary.Roots[KeyFileSummary.OtherVersionsTable]);
+    private readonly Table _changes = new(store, file, summary.Roots[KeyFileSummary.ChangesTable]);
+    private readonly Table _leaseKeys = new(store, file, summary.Roots[KeyFileSummary.LeaseKeysTable]);
     private Func<Row, KeyVersion>? _decodeHead;
 
     public ValueStore Store => store;
@@ -41,10 +52,12 @@ internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary s
 
     public bool HasLeases => _leaseKeys.Root.Length > 0;
 
-    /// <summary>About the most memory that a scan holds: a block of a few levels, and the current key.</summary>
+    /// <summary>
+    /// An approximate upper bound for the memory of a scan, which holds one block for each of a few tree levels, and the current key.
+    /// </summary>
     public long CursorBytes => 3L * Math.Max(summary.LargestBlockBytes, store.Options.BlockBytes);
 
-    /// <summary>Returns the start of a key in a table that sorts by a number first.</summary>
+    /// <summary>Writes the revision or lease ID with which a row key begins, in a form that sorts bytewise.</summary>
     public static void WriteRowNumber(Span<byte> rowKey, long number) =>
         BinaryPrimitives.WriteInt64BigEndian(rowKey, number ^ long.MinValue);
 
@@ -110,8 +123,8 @@ internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary s
     }
 
     /// <summary>
-    /// Returns a range with all keys whose versions cannot be read, or null. Its ends lie in intact blocks, so the keys outside it can be
-    /// read and counted. Damage to the other two tables does not count, because the versions determine them.
+    /// Returns a range that contains all keys whose versions are unreadable, or null. Its ends are in intact blocks, so the keys outside it
+    /// can be read and counted. Corruption in the change and lease tables is ignored, because they can be rebuilt from the versions.
     /// </summary>
     public KeyRange? FindDamagedKeys()
     {
@@ -126,14 +139,17 @@ internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary s
         return damaged;
     }
 
-    /// <summary>Lists the ranges of the heads that cannot be read.</summary>
+    /// <summary>Lists the key ranges in which the table of heads is unreadable.</summary>
     public IEnumerable<KeyRange> FindDamagedHeads() => _heads.FindDamage()
         .Select(gap => new KeyRange(gap.KeyBefore is null ? [] : KeyRange.After(gap.KeyBefore), gap.KeyAfter));
 
     /// <summary>Lists the keys of the heads that can be read.</summary>
     public IEnumerable<byte[]> ListIntactKeys() => _heads.ReadIntact(static row => row.CopyKey());
 
-    /// <summary>Reads the file past the cache. It gives the size of each piece, and ends with null if the file is not intact.</summary>
+    /// <summary>
+    /// Verifies the file's checksum incrementally, bypassing the cache. It yields the size of each chunk, and finally null if the file is
+    /// corrupt.
+    /// </summary>
     public IEnumerable<int?> Verify()
     {
         var crc = 0u;
@@ -194,7 +210,7 @@ internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary s
         }
     }
 
-    /// <summary>A head begins with the net number of keys before it.</summary>
+    /// <summary>Skips the running key count with which the row of a head begins.</summary>
     private KeyVersion DecodeHead(Row row)
     {
         row.Fields.Number();

@@ -4,20 +4,26 @@ using ActorQuorum.Durability.Tables;
 namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
-/// Describes an index file (docs/internals/formats.md, "An index file"). The file's footer has it, and so does each snapshot that lists
-/// the file. A start therefore reads no index file.
+/// The metadata of an SSTable (<see cref="KeyFile"/>): its key and revision ranges, its sizes, and the roots of its tables. It is stored in
+/// the file's footer and in every snapshot that lists the file, so that startup does not need to read any SSTable.
 /// </summary>
 internal sealed class KeyFileSummary
 {
-    /// <summary>The format of a file that has only blocks, and can have any size.</summary>
+    /// <summary>The original format, whose files have no header or footer and no size limit.</summary>
     public const int FirstFormat = 1;
 
     public const int CurrentFormat = 2;
 
-    /// <summary>The bounds are cut to this length.</summary>
+    // The positions of the tables in Roots.
+    public const int HeadsTable = 0;
+    public const int OtherVersionsTable = 1;
+    public const int ChangesTable = 2;
+    public const int LeaseKeysTable = 3;
+
+    /// <summary><see cref="LowKey"/> and <see cref="HighKey"/> are truncated to this length.</summary>
     public const int MaxBoundBytes = 512;
 
-    /// <summary>Files of the first format cut their bounds to this length.</summary>
+    /// <summary>Files of the first format truncate their bounds to this length.</summary>
     private const int FirstBoundBytes = 128;
 
     private const int Tables = 4;
@@ -28,7 +34,7 @@ internal sealed class KeyFileSummary
 
     public uint Crc { get; set; }
 
-    /// <summary>The roots of the tables: heads, other versions, changes, and the keys of leases.</summary>
+    /// <summary>The roots of the tables: heads (newest versions), other versions, changes by revision, and keys by lease.</summary>
     public BlockAddress[] Roots { get; } = new BlockAddress[Tables];
 
     public byte[] LowKey { get; set; } = [];
@@ -39,7 +45,7 @@ internal sealed class KeyFileSummary
 
     public long LastRevision { get; set; }
 
-    /// <summary>The table of changes has no lower revision.</summary>
+    /// <summary>The lowest revision in the table of changes.</summary>
     public long FirstChange { get; set; } = long.MaxValue;
 
     /// <summary>The size of the table of changes.</summary>
@@ -113,17 +119,17 @@ internal sealed class KeyFileSummary
         LargestBlockBytes = source.ReadCount();
     }
 
-    /// <summary>Such a list does not give the sizes of the tables, so they are estimated.</summary>
+    /// <summary>Estimates the sizes that the snapshots of feature levels 7 and 8 do not store.</summary>
     private void AssumeFirstFormat()
     {
         Format = FirstFormat;
         FirstChange = FirstRevision;
-        ChangeBytes = Roots[2].Length == 0 ? 0 : SizeBytes / 2;
+        ChangeBytes = Roots[ChangesTable].Length == 0 ? 0 : SizeBytes / 2;
         LargestBlockBytes = Roots.Max(root => root.Length);
     }
 }
 
-/// <summary>The encodings that the descriptions of layers share.</summary>
+/// <summary>Snapshot encoding helpers that the descriptions of all LSM layers share.</summary>
 internal static class LayerFields
 {
     public static void WriteNumbers(this ISnapshotSink sink, params ReadOnlySpan<long> numbers)
@@ -143,7 +149,10 @@ internal static class LayerFields
 
     public static byte[] ReadKey(this ISnapshotSource source) => source.ReadBytes(source.ReadNumber(), "a key");
 
-    /// <summary>An empty end stands for none, because no range that ends there has any keys.</summary>
+    /// <summary>
+    /// An unbounded range is written with an empty end, which is unambiguous because a range that ends at the empty key would contain
+    /// nothing.
+    /// </summary>
     public static void WriteRange(this ISnapshotSink sink, KeyRange range)
     {
         sink.WriteKey(range.From);

@@ -10,13 +10,15 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Runs;
 
+/// <summary>A key version together with the location of its value.</summary>
 /// <param name="Version">The version.</param>
-/// <param name="Reference">The place of its value. Null puts the value into the row.</param>
+/// <param name="Reference">The value's location in a value file, or null to store the value inline.</param>
 internal readonly record struct PlacedVersion(KeyVersion Version, ValueReference? Reference);
 
 /// <summary>
-/// Writes one <see cref="KeyFile"/> from keys in ascending order. It derives the changes and the keys of leases from the versions, and
-/// holds them in memory until the file is complete.
+/// Writes one SSTable (<see cref="KeyFile"/>) from keys in ascending order, for a <see cref="RunWriter"/>. The two tables of versions are
+/// streamed to the file. The tables of changes by revision and of keys by lease have a different order, so their rows are buffered in
+/// memory and sorted when the file is completed.
 /// </summary>
 internal sealed class KeyFileWriter : IDisposable
 {
@@ -31,8 +33,8 @@ internal sealed class KeyFileWriter : IDisposable
     private readonly KeySizes _sizes;
     private byte[]? _lastKey;
 
-    /// <param name="store">Gets the file.</param>
-    /// <param name="keptFreeBytes">The space to leave on the disk, besides the reserve.</param>
+    /// <param name="store">The store in which the file is created.</param>
+    /// <param name="keptFreeBytes">The space to leave free on the disk, in addition to the reserve.</param>
     public KeyFileWriter(ValueStore store, long keptFreeBytes)
     {
         _store = store;
@@ -47,7 +49,7 @@ internal sealed class KeyFileWriter : IDisposable
         _output.AddRaw([.. Magic, .. format]);
     }
 
-    /// <summary>The first and the last bytes of an index file.</summary>
+    /// <summary>The first and the last bytes of an SSTable.</summary>
     public static ReadOnlySpan<byte> Magic => "AQ-IDX\r\n"u8;
 
     public ValueFile File => _output.File;
@@ -55,15 +57,16 @@ internal sealed class KeyFileWriter : IDisposable
     /// <summary>The size of the rows that wait in memory.</summary>
     public long BufferedBytes => _changes.SizeBytes + _leaseKeys.SizeBytes;
 
-    /// <summary>About the size of the file if it ended now.</summary>
+    /// <summary>The approximate size of the file if it were completed now.</summary>
     public long SizeBytes => _output.SizeBytes + BufferedBytes;
 
     /// <summary>Null until the file is complete.</summary>
     public KeyFile? Result { get; private set; }
 
+    /// <summary>Adds a key with its versions.</summary>
     /// <param name="versions">The versions of one key, newest first.</param>
-    /// <param name="coversLive">Whether the key is live before the last of them.</param>
-    /// <param name="replaced">That live version. It is needed only if the last version is not compacted.</param>
+    /// <param name="coversLive">Whether the key was live before the oldest of these versions.</param>
+    /// <param name="replaced">Describes that live version. It is needed only if the oldest version is not compacted.</param>
     /// <param name="compacted">The oldest readable revision of the key.</param>
     public void AddKey(ReadOnlySpan<PlacedVersion> versions, bool coversLive, Replaced replaced, long compacted)
     {
@@ -77,22 +80,24 @@ internal sealed class KeyFileWriter : IDisposable
         AddChanges(versions, coversLive, replaced, compacted);
     }
 
-    /// <summary>Writes the rest in steps, and gives the size of each row. The file is then durable, and still open.</summary>
+    /// <summary>
+    /// Writes the remaining tables and the footer incrementally, yielding the size of each row. The file is then durable, and still open.
+    /// </summary>
     public IEnumerable<int> Complete()
     {
-        _summary.Roots[0] = _heads.Complete();
-        _summary.Roots[1] = _others.Complete();
+        _summary.Roots[KeyFileSummary.HeadsTable] = _heads.Complete();
+        _summary.Roots[KeyFileSummary.OtherVersionsTable] = _others.Complete();
         var changesStart = _output.SizeBytes;
         var table = new TableWriter(_output);
         _summary.FirstChange = _changes.Sort();
         for (var i = 0; i < _changes.Count; i++) yield return CopyChange(table);
-        _summary.Roots[2] = table.Complete();
+        _summary.Roots[KeyFileSummary.ChangesTable] = table.Complete();
         _summary.ChangeBytes = _output.SizeBytes - changesStart;
 
         table = new(_output);
         _leaseKeys.Sort();
         for (var i = 0; i < _leaseKeys.Count; i++) yield return CopyLeaseKey(table);
-        _summary.Roots[3] = table.Complete();
+        _summary.Roots[KeyFileSummary.LeaseKeysTable] = table.Complete();
 
         WriteFooter();
         _output.Complete();
@@ -101,7 +106,7 @@ internal sealed class KeyFileWriter : IDisposable
         Result = new(_store, File, _summary);
     }
 
-    /// <summary>Frees the memory. The file stays.</summary>
+    /// <summary>Frees the buffers, without deleting the file.</summary>
     public void Dispose()
     {
         _changes.Dispose();
@@ -165,7 +170,7 @@ internal sealed class KeyFileWriter : IDisposable
                 history += _sizes.MeasureHistory(
                     versions[i].Version, i + 1 < versions.Length ? Replaced.Of(versions[i + 1].Version) : replaced);
 
-            // The version before the compacted revision is gone, but only a live key can have been deleted.
+            // The version before the compaction revision has been dropped, but a tombstone implies that the key was live.
             var wasLive = i < versions.Length ? versions[i].Version.IsLive : coversLive || (last.ModRevision == compacted && !last.IsLive);
             _fields.ResetWrittenCount();
             _fields.Signed((last.IsLive ? 1 : 0) - (wasLive ? 1 : 0));
@@ -197,7 +202,7 @@ internal sealed class KeyFileWriter : IDisposable
         return key.Length;
     }
 
-    /// <summary>The footer's size and checksum are those of the bytes before it.</summary>
+    /// <summary>The size and checksum in the footer cover only the bytes before it.</summary>
     private void WriteFooter()
     {
         _summary.HighKey = ToBound(_lastKey ?? []);

@@ -2,9 +2,12 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Runs;
 
-/// <summary>The keys from one key up to another. Unlike in a <see cref="KeyInterval"/>, no end has a special meaning.</summary>
-/// <param name="From">The lowest key in the range.</param>
-/// <param name="To">The lowest key after the range. Null if the range has no end.</param>
+/// <summary>
+/// A half-open range of keys, used inside the LSM tree. Unlike etcd's <see cref="KeyInterval"/>, it has no special encodings for a single
+/// key or an open end.
+/// </summary>
+/// <param name="From">The inclusive start.</param>
+/// <param name="To">The exclusive end, or null if the range is unbounded.</param>
 internal readonly record struct KeyRange(byte[] From, byte[]? To)
 {
     public static KeyRange All { get; } = new([], null);
@@ -30,7 +33,9 @@ internal readonly record struct KeyRange(byte[] From, byte[]? To)
         return end;
     }
 
-    /// <summary>Returns the shortest key that is above one key, and not above a higher one.</summary>
+    /// <summary>
+    /// Returns the shortest key that is greater than <paramref name="lower"/> and not greater than <paramref name="higher"/>.
+    /// </summary>
     public static ReadOnlySpan<byte> Separate(ReadOnlySpan<byte> lower, ReadOnlySpan<byte> higher) =>
         higher[..(lower.CommonPrefixLength(higher) + 1)];
 
@@ -47,7 +52,7 @@ internal readonly record struct KeyRange(byte[] From, byte[]? To)
     /// <summary>Returns the smallest range that contains both.</summary>
     public KeyRange Union(KeyRange other) => new(StartsAfter(other.From) ? other.From : From, EndsFirst(other) ? other.To : To);
 
-    /// <summary>Returns the parts before and after another range, unless they are empty.</summary>
+    /// <summary>Returns the non-empty parts of this range before and after another range.</summary>
     public IEnumerable<KeyRange> Except(KeyRange other)
     {
         var before = Intersect(new([], other.From));
@@ -60,7 +65,10 @@ internal readonly record struct KeyRange(byte[] From, byte[]? To)
     private bool EndsFirst(KeyRange other) => other.To is null || EndsBefore(other.To);
 }
 
-/// <summary>A place in the order of versions: the given version of a key, its older versions, and all higher keys come after it.</summary>
+/// <summary>
+/// A position in the order of versions (by key, then newest first), at which a merge or a repair splits a run. The given version, the key's
+/// older versions and all higher keys come after it.
+/// </summary>
 internal readonly record struct Cut(byte[] Key, long Revision = IKeyRun.Newest)
 {
     public bool IsWithinKey => Revision != IKeyRun.Newest;

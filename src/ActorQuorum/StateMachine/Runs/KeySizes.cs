@@ -2,12 +2,15 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Runs;
 
-/// <summary>The space that the keys in an index take, maintained with each edit. Keys in files count as if in memory.</summary>
+/// <summary>
+/// The logical size of the key index, which is updated with each edit and compared with the quotas. Keys in SSTables count as if they were
+/// in memory, so the size does not depend on how a member has merged its files.
+/// </summary>
 /// <param name="TotalBytes">The memory for all keys and all their versions.</param>
 /// <param name="LatestBytes">The memory for the live keys and their newest versions, which a compaction cannot free.</param>
 internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
 {
-    // Index files store sums of these four numbers, so changing one needs a new format.
+    // SSTables store sums that include the next four constants, so changing one requires a new file format.
 
     /// <summary>The overhead per key: the array header and the slot in the tree.</summary>
     private const int KeyBytes = 50;
@@ -20,7 +23,7 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
 
     private const int LeasedKeyBytes = 70;
 
-    /// <summary>The most that a version usually takes in a file or a transfer, besides its key and its value.</summary>
+    /// <summary>A typical upper bound for the overhead of a version in a file or a transfer.</summary>
     private const int RowBytes = 32;
 
     /// <summary>Values of this size or more belong on the disk. Zero if all values stay in memory.</summary>
@@ -45,11 +48,14 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
 
     public static long MeasureTombstone(byte[] key) => GetSize(key) + VersionBytes + ArrayBytes;
 
-    /// <summary>Returns about the room for keys with one version each, without the objects that hold them in memory.</summary>
+    /// <summary>Converts a logical size to the approximate size in a file, assuming one version for each key.</summary>
     public static long ToWrittenBytes(long sizeBytes, long keys) => sizeBytes - (keys * (KeyBytes + VersionBytes + ArrayBytes - RowBytes));
 
     /// <summary>Returns what a change adds to <see cref="History"/>: the version that it replaces, and a tombstone with its key.</summary>
-    /// <remarks>The sums in a file suit only one compacted revision. The journals' history is short, so it does not count.</remarks>
+    /// <remarks>
+    /// Journal keys do not count, because their history is short and has its own compaction revision, whereas the sums in an SSTable can
+    /// serve only one.
+    /// </remarks>
     public StoredBytes MeasureHistory(KeyVersion change, Replaced replaced)
     {
         if (Horizon.IsJournal(change.Key)) return default;
@@ -93,8 +99,9 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
         VersionBytes + (BelongsOnDisk(length) ? 0 : ArrayBytes + length) + (hasLease ? LeasedKeyBytes : 0);
 }
 
+/// <summary>A size in the key index, split into keys and values.</summary>
 /// <param name="Keys">The size of keys and versions, as if they were in memory.</param>
-/// <param name="Values">The size of their values on the disk.</param>
+/// <param name="Values">The size of their values in value files.</param>
 internal readonly record struct StoredBytes(long Keys, long Values)
 {
     public long Sum => Keys + Values;

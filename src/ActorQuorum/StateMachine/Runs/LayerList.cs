@@ -5,7 +5,10 @@ using ActorQuorum.Durability.Values;
 
 namespace ActorQuorum.StateMachine.Runs;
 
-/// <summary>Writes and reads the layers of an index in a snapshot (docs/internals/formats.md, "The list of files").</summary>
+/// <summary>
+/// Serializes the layers of the LSM tree (sorted runs of SSTables, and range tombstones) for the <see cref="FileList"/> in a snapshot.
+/// Reading also opens the files.
+/// </summary>
 internal static class LayerList
 {
     private const int End = 0;
@@ -43,7 +46,7 @@ internal static class LayerList
         return new([.. layers]);
     }
 
-    /// <summary>Writes the list of feature levels 7 and 8, in which each file is a run by itself.</summary>
+    /// <summary>Writes the older format of feature levels 7 and 8, which is a flat list of whole files.</summary>
     public static void WriteWholeFiles(ReferenceWriter sink, RunSet layers)
     {
         var areWhole = layers.All.All(layer => layer is FileRun run && run.Slices.All(slice => slice.IsWhole));
@@ -52,7 +55,7 @@ internal static class LayerList
         sink.WriteNumber(End);
     }
 
-    /// <summary>Reads that list, and joins the files that follow each other in key order to one run again.</summary>
+    /// <summary>Reads the format of <see cref="WriteWholeFiles"/>, and groups consecutive files that are in key order into runs.</summary>
     public static RunSet ReadWholeFiles(ReferenceReader source)
     {
         List<List<KeyFile>> runs = [];

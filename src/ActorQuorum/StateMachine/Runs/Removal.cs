@@ -5,7 +5,10 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Runs;
 
-/// <summary>A range of a <see cref="Removal"/>. The ranges are short, so cutting one, or counting within one, reads few keys.</summary>
+/// <summary>
+/// One key range of a <see cref="Removal"/>, with precomputed totals. Spans are short, so that splitting one or counting within one reads
+/// few keys.
+/// </summary>
 /// <param name="Keys">The range.</param>
 /// <param name="Count">The number of deleted keys in it.</param>
 /// <param name="TombstoneBytes">The size of their tombstones, as <see cref="StoredBytes.Keys"/> counts it.</param>
@@ -18,18 +21,22 @@ internal readonly record struct RemovedSpan(KeyRange Keys, int Count = 0, long T
 }
 
 /// <summary>
-/// A layer that records a large delete in constant room. It deletes the keys in its ranges that are live below it: all of them, or those
-/// of one lease. It stores no tombstones, but derives them from the layers below, so watches still get each event. The merge that
-/// takes it in writes the tombstones, or drops them together with their keys if they are compacted.
+/// A range tombstone: an LSM layer that records a large delete without storing a tombstone for each key. It deletes the keys in its ranges
+/// that are live in the layers below it, either all of them or only those of one lease.
 /// </summary>
+/// <remarks>
+/// Individual tombstones are derived from the layers below on demand, so watches still get every event. The merge (LSM compaction) that
+/// includes this layer writes them out, or drops them together with their keys if the delete is already compacted.
+/// </remarks>
 internal sealed class Removal : ILayer
 {
-    // A listing holds one batch, and no open files, because each removal in an index reads all layers below it.
+    // Tombstones are listed in batches, with no cursor left open in between, because every range tombstone in an index scans all the layers
+    // below it.
     private const int MinBatchKeys = 16;
     private const int MaxBatchKeys = 1024;
     private const int MaxBatchBytes = 256 << 10;
 
-    /// <summary>The number of deleted keys before each span, and in all of them.</summary>
+    /// <summary>Prefix sums of the spans' key counts. The last element is the total.</summary>
     private readonly int[] _countsBefore;
 
     private readonly StoredBytes _history;
@@ -61,13 +68,16 @@ internal sealed class Removal : ILayer
 
     public int NetKeys => -_countsBefore[^1];
 
-    /// <summary>The most keys that a count looks up. A lease's span has other keys too, so a count must list the deleted ones.</summary>
+    /// <summary>
+    /// The maximum number of keys that a range count must look up. It is nonzero only for a lease, whose spans also contain keys that are
+    /// not deleted.
+    /// </summary>
     public int MaxCountedKeys { get; }
 
     /// <summary>The size that the tombstones would have.</summary>
     public StoredBytes Bytes { get; }
 
-    /// <summary>An upper bound for the room that the tombstones take in files. Those store each key twice.</summary>
+    /// <summary>An upper bound for the size of the individual tombstones in SSTables, which store each key twice.</summary>
     public long WrittenBytes => 2 * KeySizes.ToWrittenBytes(Bytes.Keys, -NetKeys);
 
     /// <summary>Reads what <see cref="WriteTo"/> has written.</summary>
@@ -104,7 +114,7 @@ internal sealed class Removal : ILayer
 
     public StoredBytes MeasureHistory(long afterRevision) => afterRevision < LastRevision ? _history : default;
 
-    /// <summary>Whether the removal deletes a live version from the layers below it.</summary>
+    /// <summary>Whether this layer deletes the given live version from a layer below it.</summary>
     public bool Deletes(KeyVersion version)
     {
         if (Lease != 0 && version.Lease != Lease) return false;
@@ -139,7 +149,7 @@ internal sealed class Removal : ILayer
         }
     }
 
-    /// <summary>Returns the removal without a range of keys. It reads what remains of the spans that the range divides.</summary>
+    /// <summary>Returns a copy that excludes a range of keys. The spans that the range splits are recounted.</summary>
     public Removal Without(KeyRange keys, RunSet below, KeySizes sizes)
     {
         var spans = Spans.SelectMany(
@@ -147,7 +157,7 @@ internal sealed class Removal : ILayer
         return new(LastRevision, Lease, [.. spans.Where(span => span.Count > 0)]);
     }
 
-    /// <summary>Returns the part from a key on. It reads only keys that it cuts off, because a span of long keys can be huge.</summary>
+    /// <summary>Returns the part from a key on. It reads only the keys that it excludes, because a span of long keys can be huge.</summary>
     public Removal From(byte[] key, RunSet below, KeySizes sizes)
     {
         var rest = Spans[FindSpan(key)..];
@@ -160,7 +170,7 @@ internal sealed class Removal : ILayer
         return new(LastRevision, Lease, kept.Count == 0 ? rest[1..] : rest.SetItem(0, kept));
     }
 
-    /// <summary>Returns the removal with further spans, which must not overlap its own.</summary>
+    /// <summary>Returns a copy with additional spans, which must not overlap the existing ones.</summary>
     public Removal With(IEnumerable<RemovedSpan> added)
     {
         var spans = SortedMerge.Read([Spans, added], static (left, right) => left.Keys.From.AsSpan().SequenceCompareTo(right.Keys.From));

@@ -6,14 +6,14 @@ using ActorQuorum.Durability.Values;
 namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
-/// Collects rows that arrive in key order, and returns them ordered by a number and then by key. As in a <see cref="Block"/>, each key
-/// omits what it shares with the first one of its chunk.
+/// Re-sorts rows for <see cref="KeyFileWriter"/>: it collects them in key order, and returns them ordered by a number (a revision or a
+/// lease ID) and then by key. As in a <see cref="Block"/>, each key omits the prefix that it shares with the first key of its chunk.
 /// </summary>
 /// <remarks>
-/// The rows lie in small pooled chunks, which are sorted one by one and then merged. An object for each row would live just long enough
-/// to cause full garbage collections, and one array for all rows would stay in the pool.
+/// The rows are packed into small pooled chunks, which are sorted individually and then merged. An object for each row would live just long
+/// enough to cause full garbage collections, and one large array would stay in the pool.
 /// </remarks>
-/// <param name="store">Counts the memory.</param>
+/// <param name="store">Accounts for the memory.</param>
 internal sealed class RowSorter(ValueStore store) : IDisposable
 {
     private const int ChunkBytes = 16 << 10;
@@ -21,7 +21,7 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
     /// <summary>A row has at least its number and three lengths.</summary>
     private const int MinRowBytes = 4;
 
-    /// <summary>About the most that a row takes besides its key and its fields.</summary>
+    /// <summary>An approximate upper bound for a row's overhead, in addition to its key and its fields.</summary>
     private const int RowBytes = 28;
 
     private readonly List<Chunk> _chunks = [];
@@ -33,7 +33,7 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
 
     public int Count { get; private set; }
 
-    /// <summary>The size of the rows with whole keys. They take at most about that much, in memory and in the file.</summary>
+    /// <summary>The size of the rows without prefix compression, which is roughly an upper bound both in memory and in the file.</summary>
     public long SizeBytes { get; private set; }
 
     public void Add(long number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> fields)
@@ -53,7 +53,7 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
         SizeBytes += RowBytes + key.Length + fields.Length;
     }
 
-    /// <summary>Returns the lowest number.</summary>
+    /// <summary>Sorts the rows for <see cref="ReadNext"/>, and returns the lowest number.</summary>
     public long Sort()
     {
         _unread = new(_chunks.Count);
@@ -137,7 +137,7 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
         _row.Bytes(fields);
     }
 
-    /// <summary>Empties the buffer, and makes room for a row. It counts that memory, because a key can be very long.</summary>
+    /// <summary>Empties the row buffer and grows it if necessary. The growth is accounted for, because a key can be very long.</summary>
     private void ClearRow(int sizeBytes)
     {
         _row.ResetWrittenCount();
@@ -146,7 +146,7 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
         if (_row.Capacity > capacity) Take(_row.Capacity - capacity);
     }
 
-    /// <summary>A chunk for a long key has room for only one row.</summary>
+    /// <summary>Starts a chunk. For a very long key, the chunk has space for only one row.</summary>
     private Chunk AddChunk(ReadOnlySpan<byte> key, int rowBytes)
     {
         var minBytes = key.Length + rowBytes;

@@ -4,16 +4,24 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Runs;
 
-/// <summary>Scans a range over all layers of an index. It jumps over long stretches of deleted keys and old versions.</summary>
+/// <summary>
+/// Range scans across all layers of the LSM tree (<see cref="RunSet"/>). A scan merges the layers in key order, and the newest layer that
+/// has a key decides its state. After a long stretch of deleted keys or old versions, the scan seeks past them instead of reading on, which
+/// keeps queue-like workloads fast.
+/// </summary>
 internal static class RunScans
 {
-    /// <summary>After this many useless rows in a row, a search is cheaper than reading on.</summary>
+    /// <summary>After this many consecutive rows that yield nothing, seeking is cheaper than scanning.</summary>
     private const int MaxUselessRows = 128;
 
-    /// <summary>A search makes about twenty counts. For each key that a count can look up, it costs as much as this many rows.</summary>
+    /// <summary>
+    /// A seek makes about twenty range counts, so each key that a count may have to look up costs as much as scanning this many rows.
+    /// </summary>
     private const long RowsPerCountedKey = 64;
 
-    /// <summary>Lists the heads of all runs from a key on. The newest head of a key comes first.</summary>
+    /// <summary>
+    /// Merges the heads (each key's newest version in a layer) of all layers, from a key on. For equal keys, the newest layer comes first.
+    /// </summary>
     public static SortedMerge<KeyVersion> MergeHeads(ImmutableArray<ILayer> layers, byte[] from) =>
         new(layers.Select(layer => (layer as IKeyRun)?.Heads(from) ?? []), SortedMerge.ByKey);
 
@@ -41,11 +49,16 @@ internal static class RunScans
         }
     }
 
-    /// <summary>Lists the keys of a lease with their newest versions. Old runs still list the keys that have left it.</summary>
+    /// <summary>
+    /// Lists the keys of a lease with their newest versions. Each key is looked up, because older layers still list keys that have since
+    /// been detached.
+    /// </summary>
     /// <param name="runs">The index.</param>
     /// <param name="keys">The range.</param>
     /// <param name="lease">The lease.</param>
-    /// <param name="isUnchecked">Such keys are not looked up. They have no version, and may have left the lease.</param>
+    /// <param name="isUnchecked">
+    /// Selects keys to return without that lookup. They have no version, and may no longer belong to the lease.
+    /// </param>
     public static IEnumerable<(byte[] Key, KeyVersion? Newest)> ScanLease(
         this RunSet runs, KeyRange keys, long lease, Func<byte[], bool>? isUnchecked = null)
     {
@@ -79,7 +92,10 @@ internal static class RunScans
         }
     }
 
-    /// <summary>Gives null for each version that it skips. Unlike a scan of the newest revision, it visits every deleted key.</summary>
+    /// <summary>
+    /// Scans the range at an old revision, yielding null for each version that it skips. Unlike a scan of the newest revision, it visits
+    /// every deleted key.
+    /// </summary>
     public static IEnumerable<KeyVersion?> ScanAt(this RunSet runs, KeyRange keys, long revision)
     {
         var from = keys.From;
@@ -108,8 +124,8 @@ internal static class RunScans
     }
 
     /// <summary>
-    /// Finds the next live key after a deleted one by counting, up to the first byte in which the two differ. Returns that prefix, or null
-    /// if the range has no more live keys.
+    /// Finds where to resume after a deleted key, by binary search with range counts. Returns the next live key's prefix up to the first
+    /// byte that differs from the deleted key, or null if the range has no more live keys.
     /// </summary>
     private static byte[]? SkipDeleted(RunSet runs, byte[] deleted, KeyRange keys)
     {
@@ -125,7 +141,9 @@ internal static class RunScans
         return prefix;
     }
 
-    /// <summary>Returns the layers above the newest removal of the whole range. Those below it have no live key there.</summary>
+    /// <summary>
+    /// Returns the layers above the newest range tombstone that covers the whole range, because those below it have no live key there.
+    /// </summary>
     private static ImmutableArray<ILayer> ListAboveRemoval(RunSet runs, KeyRange keys) =>
         [.. runs.All.TakeWhile(layer => layer is not Removal { Lease: 0 } removal || removal.FindGaps(keys).Any())];
 
@@ -133,7 +151,10 @@ internal static class RunScans
 
     private static int CountBelow(RunSet runs, byte[]? end) => end is null ? runs.NetKeys : runs.CountBelow(end);
 
-    /// <summary>Returns the highest number for which a condition holds. It holds for zero, and for no number after it has failed.</summary>
+    /// <summary>
+    /// Binary-searches for the highest number up to <paramref name="high"/> that satisfies a condition. The condition must hold for zero,
+    /// and stay false once it is false.
+    /// </summary>
     private static int FindLast(int high, Func<int, bool> holds)
     {
         var low = 0;

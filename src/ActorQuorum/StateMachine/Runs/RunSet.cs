@@ -5,10 +5,14 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Runs;
 
-/// <summary>The layers of the index down to the oldest, newest first, read as one. Immutable.</summary>
+/// <summary>
+/// An immutable stack of LSM tree layers, newest first, which can be read as a whole. A layer is a frozen memtable, a sorted run of
+/// SSTables or a range tombstone. A lookup searches the layers from the top and stops at the first that has the key, and a scan merges
+/// them. <see cref="KeyIndex"/> keeps everything below its active memtable in such a stack.
+/// </summary>
 internal sealed class RunSet
 {
-    /// <summary>The most files that a merge can have partly rewritten, and the one that it writes.</summary>
+    /// <summary>The maximum number of files that a merge step involves: its partly rewritten inputs and its output.</summary>
     public const int FilesPerStep = 9;
 
     private long _stepBytes = -1;
@@ -43,10 +47,11 @@ internal sealed class RunSet
 
     public ImmutableArray<KeyFile> Files => field.IsDefault ? field = [.. All.OfType<FileRun>().SelectMany(run => run.Files)] : field;
 
-    /// <summary>A cache for lookups. Use it only on the layers of an index, and not on a temporary set.</summary>
+    /// <summary>A cache for point lookups. Use it only on an index's own stack, and not on a temporary one.</summary>
     public FoundKeys Found => field ??= new(this);
 
     /// <inheritdoc cref="Found"/>
+    /// <summary>A cache of ranges without live keys. Use it only on an index's own stack, and not on a temporary one.</summary>
     public EmptyRanges Gaps => field ??= new();
 
     public bool IsEmpty => All.IsEmpty;
@@ -56,12 +61,12 @@ internal sealed class RunSet
     /// <inheritdoc cref="Removal.MaxCountedKeys"/>
     public long MaxCountedKeys { get; }
 
-    /// <summary>Whether trees wait to be written.</summary>
+    /// <summary>Whether any memtables are waiting to be flushed.</summary>
     public bool HasTrees { get; }
 
     public int NetKeys => All.Sum(layer => layer.NetKeys);
 
-    /// <summary>The memory of the trees that wait to be written.</summary>
+    /// <summary>The memory of the memtables that are waiting to be flushed.</summary>
     public long MemoryBytes { get; }
 
     public long FileBytes { get; }
@@ -69,10 +74,10 @@ internal sealed class RunSet
     /// <inheritdoc cref="FileRun.UsedBytes"/>
     public long UsedBytes { get; }
 
-    /// <summary>About the most memory that a scan of all runs holds.</summary>
+    /// <summary>An approximate upper bound for the memory of a scan over all runs.</summary>
     public long CursorBytes { get; }
 
-    /// <summary>The room that a merge needs. It does not grow with the index, because the files have a largest size.</summary>
+    /// <summary>The disk space that a merge step needs. It does not grow with the index, because the file size is limited.</summary>
     public long StepBytes
     {
         get
@@ -82,7 +87,7 @@ internal sealed class RunSet
         }
     }
 
-    /// <summary>A file that must be replaced, or null.</summary>
+    /// <summary>A corrupt file that must be replaced, or null.</summary>
     public ValueFile? Damaged
     {
         get
@@ -99,14 +104,19 @@ internal sealed class RunSet
     /// <summary>Returns the layers from a position on.</summary>
     public RunSet From(int at) => new(All[at..]);
 
-    /// <summary>Returns the position of adjacent layers, or -1. A transfer can bring some layers back, so all must be compared.</summary>
+    /// <summary>
+    /// Returns the position of a sequence of adjacent layers, or -1. All of them are compared, because an incremental snapshot transfer can
+    /// bring back some older layers.
+    /// </summary>
     public int IndexOf(ImmutableArray<ILayer> adjacent)
     {
         var at = All.IndexOf(adjacent[0]);
         return at >= 0 && All.AsSpan()[at..].StartsWith(adjacent.AsSpan()) ? at : -1;
     }
 
-    /// <summary>Replaces adjacent layers by others with the same content. Nothing changes if they belong to another index.</summary>
+    /// <summary>
+    /// Replaces adjacent layers with others that have the same content. Nothing changes if the inputs are no longer in this stack.
+    /// </summary>
     public RunSet Replace(ImmutableArray<ILayer> inputs, ImmutableArray<ILayer> outputs)
     {
         var at = IndexOf(inputs);
@@ -115,16 +125,19 @@ internal sealed class RunSet
         var after = outputs.Sum(layer => layer.NetKeys);
         Invariant.Check(before == after, $"a merge has changed the net number of keys from {before} to {after}");
 
-        // An unfinished merge that has lost some of its inputs ends where it is. Its layers are right by themselves.
+        // Cancel any unfinished merge that loses some of its inputs. Its partial output is a valid run on its own.
         var newer = All[..at].Select((layer, i) =>
             layer is FileRun { PendingInputs: > 0 } run && i + run.PendingInputs >= at ? new FileRun(run.Slices, run.Bytes) : layer);
         return new([.. newer, .. outputs, .. All[(at + inputs.Length)..]]);
     }
 
-    /// <summary>Keeps the files until the result is disposed. Other readers can find them gone, and then take a newer view.</summary>
+    /// <summary>
+    /// Keeps the files from being deleted until the result is disposed. A reader that does not pin them can find them deleted, and must
+    /// then retry with a newer view.
+    /// </summary>
     public IDisposable? Pin() => Files.IsEmpty ? null : new Pinned(Files);
 
-    /// <summary>Reads all files, and returns the path of a damaged one, or null.</summary>
+    /// <summary>Verifies all files, and returns the path of a corrupt one, or null.</summary>
     public string? FindDamaged() =>
         Files.Where(file => file.Verify().Contains(null)).Select(file => file.Store.Files.GetPath(file.File.Number)).FirstOrDefault();
 
@@ -139,7 +152,10 @@ internal sealed class RunSet
         return null;
     }
 
-    /// <summary>Whether a key exists, given its newest head and the position of that head's run.</summary>
+    /// <summary>
+    /// Whether a key exists, given its newest version and the position of that version's layer. A range tombstone above that layer may have
+    /// deleted it.
+    /// </summary>
     public bool IsLive(KeyVersion head, int layer) => head.IsLive && FindRemoval(head, layer, IKeyRun.Newest) is null;
 
     /// <inheritdoc cref="IKeyRun.Find"/>
@@ -212,7 +228,7 @@ internal sealed class RunSet
     public IEnumerable<KeyVersion> ListLive(KeyRange keys, long lease) =>
         lease == 0 ? this.ScanNewest(keys) : this.ScanLease(keys, lease).Select(found => found.Newest!);
 
-    /// <summary>Returns the removal that has deleted a live version up to a revision, or null.</summary>
+    /// <summary>Returns the range tombstone that has deleted a live version at or before a revision, or null.</summary>
     /// <param name="version">The key's newest version up to that revision.</param>
     /// <param name="layer">The position of its run.</param>
     /// <param name="revision">The revision.</param>
@@ -237,7 +253,7 @@ internal sealed class RunSet
         return run.Versions(key, revision).TakeWhile(version => version.ModRevision == revision && version.HasKey(key));
     }
 
-    /// <summary>The changes of a removal leave out <see cref="KeyChange.History"/>, because its spans have the sums.</summary>
+    /// <summary>The changes of a range tombstone omit <see cref="KeyChange.History"/>, because its spans hold the totals.</summary>
     private IEnumerable<KeyChange> ChangesOf(int at, long fromRevision, KeyRange keys) => All[at] is Removal removal
         ? removal.Tombstones(From(at + 1), keys).Select(tombstone => new KeyChange(tombstone.ModRevision, tombstone.Key, -1, default))
         : ((IKeyRun)All[at]).Changes(fromRevision, keys);

@@ -6,13 +6,14 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
-/// Writes versions into index files of a limited size, and leaves out what is compacted. The versions arrive by key, newest first.
+/// Writes a sorted run of the LSM tree for a flush, a merge, an import or a repair. It splits the versions into SSTables of limited size
+/// and drops those that are compacted. The versions must arrive in key order, newest first within a key.
 /// </summary>
 /// <remarks>
-/// A file ends between two keys, unless one key has too many versions for it. The next file then lies below it for that key, as an older
-/// run would. So each file is right by itself. The files stay open, and so are not deleted, until <see cref="Dispose"/>.
+/// A file ends between two keys, unless one key has too many versions for it. For that key, the next file then acts like an older layer, so
+/// each file is valid on its own. The files are protected from deletion until <see cref="Dispose"/>.
 /// </remarks>
-/// <param name="store">Gets the files.</param>
+/// <param name="store">The store in which the files are created.</param>
 /// <param name="horizon">The oldest revision that must stay readable.</param>
 /// <param name="below">The layers below the new run.</param>
 internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below) : IDisposable
@@ -20,12 +21,15 @@ internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below)
     /// <summary>The memory of a version, besides its key and its value.</summary>
     private const int VersionBytes = 128;
 
-    /// <summary>The versions of one key take at most this part of a file.</summary>
+    /// <summary>The versions of one key occupy at most a file's size divided by this number.</summary>
     private const int KeyDivisor = 4;
 
     private readonly List<KeyFile> _files = [];
 
-    /// <summary>The readable versions of the current key. Only its oldest version tells whether the first one is a head.</summary>
+    /// <summary>
+    /// The readable versions of the current key. They are buffered because only the oldest version tells whether the key is live in older
+    /// layers, which affects how the newest is stored.
+    /// </summary>
     private readonly List<PlacedVersion> _kept = [];
 
     private KeyFileWriter? _file;
@@ -36,10 +40,12 @@ internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below)
     /// <summary>The largest size of a file. A single version can exceed it.</summary>
     public long FileBytes { get; init; } = store.IndexFileBytes;
 
-    /// <summary>The space to leave on the disk, besides the reserve. If negative, it may use that much of the reserve.</summary>
+    /// <summary>
+    /// The space to leave free on the disk, in addition to the reserve. If it is negative, the writer may use that much of the reserve.
+    /// </summary>
     public long KeptFreeBytes { get; init; }
 
-    /// <summary>Returns where the value of a version is from now on. Null puts the value into its row.</summary>
+    /// <summary>Returns the location to store for a version's value, or null to store the value inline.</summary>
     public Func<KeyVersion, ValueReference?> Place { get; init; } = static version => version.Reference;
 
     /// <summary>The complete files.</summary>
@@ -53,11 +59,11 @@ internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below)
     /// <summary>Whether the caller must call <see cref="EndFile"/> before it adds the next version.</summary>
     public bool MustEndBefore(KeyVersion next) => _last is not null && (next.HasKey(_last.Key) ? IsKeyTooLong(next) : IsFull());
 
-    /// <summary>Returns the place between the last version and the next.</summary>
+    /// <summary>Returns the position between the last version and the next.</summary>
     public Cut GetCutBefore(KeyVersion next) =>
         next.HasKey(_last!.Key) ? new(next.Key, next.ModRevision) : new(KeyRange.Separate(_last.Key, next.Key).ToArray());
 
-    /// <exception cref="Platform.Files.DiskFullException">The disk has no room.</exception>
+    /// <exception cref="Platform.Files.DiskFullException">The disk is full.</exception>
     public void Add(KeyVersion version)
     {
         if (_last is not null && !version.HasKey(_last.Key)) EndKey(next: null);
@@ -70,7 +76,7 @@ internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below)
         _isKeyComplete = version.ModRevision <= horizon.For(version.Key);
     }
 
-    /// <summary>Completes the current file in steps, if it has any keys. It gives the size of each row.</summary>
+    /// <summary>Completes the current file incrementally, if it has any keys, yielding the size of each row.</summary>
     /// <param name="next">The version that follows, or null.</param>
     public IEnumerable<int> EndFile(KeyVersion? next)
     {
@@ -82,7 +88,7 @@ internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below)
         _file = null;
     }
 
-    /// <summary>Like <see cref="EndFile"/>, for a caller that may wait.</summary>
+    /// <summary>Like <see cref="EndFile"/>, but completes the file in one call.</summary>
     public void EndFileAtOnce(KeyVersion? next)
     {
         using var rows = EndFile(next).GetEnumerator();
@@ -91,7 +97,7 @@ internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below)
         }
     }
 
-    /// <summary>Makes sure that there is a file, even without keys. An index that once had files always has one.</summary>
+    /// <summary>Ensures that there is a file, even an empty one, because an index that has once had files must always have one.</summary>
     public void RequireFile()
     {
         if (_files.Count == 0) _file ??= new(store, KeptFreeBytes);
@@ -107,7 +113,7 @@ internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below)
         _files.Clear();
     }
 
-    /// <summary>Lets the files be deleted. The published state must have them by now, if it is to use them.</summary>
+    /// <summary>Allows the files to be garbage-collected. If they are to be used, the published state must already refer to them.</summary>
     public void Dispose()
     {
         _file?.Dispose();
@@ -118,10 +124,11 @@ internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below)
     private bool IsKeyTooLong(KeyVersion next) =>
         !_isKeyComplete && KeyDivisor * _keptBytes >= FileBytes && next.ModRevision < _last!.ModRevision;
 
-    /// <summary>It leaves room for the next key.</summary>
+    /// <summary>Whether the file should end, leaving enough capacity for the versions of the next key.</summary>
     private bool IsFull() =>
         (_file?.SizeBytes ?? 0) + _keptBytes >= FileBytes - (FileBytes / KeyDivisor) || _file?.BufferedBytes >= store.Options.SortBytes;
 
+    /// <summary>Writes the buffered versions of the current key.</summary>
     /// <param name="next">The key's next version, if that goes to another file.</param>
     private void EndKey(KeyVersion? next)
     {
@@ -129,7 +136,7 @@ internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below)
         var coversLive = next?.IsLive ?? _last.CoversLive;
         var replaced = next is null ? FindReplaced(_last) : Replaced.Of(next);
 
-        // A compacted tombstone must still hide a live version in an older run.
+        // Drop a compacted tombstone, unless it must still hide a live version in an older layer.
         var oldest = _kept[^1].Version;
         if (!oldest.IsLive && oldest.ModRevision < compacted && !coversLive) _kept.RemoveAt(_kept.Count - 1);
         if (_kept.Count > 0)
@@ -144,7 +151,9 @@ internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below)
         _last = null;
     }
 
-    /// <summary>A version from a file of the first format does not know what it has replaced.</summary>
+    /// <summary>
+    /// Returns what a key's oldest version replaced. Files of the first format do not store that, so it may have to be looked up.
+    /// </summary>
     private Replaced FindReplaced(KeyVersion oldest)
     {
         if (_isKeyComplete || !oldest.CoversLive || Horizon.IsJournal(oldest.Key)) return default;

@@ -2,13 +2,18 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Runs;
 
-/// <summary>Merges a few sorted sequences. Equal items come in the order of their sequences.</summary>
+/// <summary>
+/// A stable k-way merge of a few sorted sequences, used to read the layers of the LSM tree as one. Equal items are returned in the order of
+/// their sequences.
+/// </summary>
 internal sealed class SortedMerge<T> : IDisposable
 {
     private readonly IEnumerator<T>[] _cursors;
     private readonly Comparison<T> _compare;
 
-    /// <summary>The next item of each sequence, in order. While one sequence stays in front, an item costs one comparison.</summary>
+    /// <summary>
+    /// The next item of each sequence, kept sorted by insertion. While one sequence stays in front, an item costs only one comparison.
+    /// </summary>
     private readonly (T Item, int Source)[] _next;
 
     private int _first;

@@ -7,7 +7,10 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Transactions;
 
-/// <summary>Applies validated writes at a given revision and builds their responses.</summary>
+/// <summary>
+/// Applies a validated put or delete to the key index at a given revision, and builds its response. Standalone commands and transactions
+/// both use it.
+/// </summary>
 internal static class KeyValueEdits
 {
     private const int KeysPerBatch = 1024;

@@ -8,14 +8,20 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Transactions;
 
+/// <summary>The result of applying a write to the index: a rejection, or else the response and whether any key changed.</summary>
 internal readonly record struct WriteOutcome(Refusal? Refusal, EncodedAnswer Answer = default, bool HasChanged = false);
 
-/// <summary>Everything that a write needs from the store besides the index, so that any thread can apply it.</summary>
+/// <summary>
+/// Applies puts, deletes and transactions to a key index. It captures everything else that they need from the store, such as the current
+/// revision and the response limits, so that a write can also run on another thread.
+/// </summary>
 internal readonly record struct PreparedWrite(
     long Revision, Horizon Compacted, RevisionGaps Gaps, long AnswerLimitBytes, MemoryBudget? Memory)
 {
     /// <summary>Applies a put, a delete or a txn. The request must be valid.</summary>
-    /// <exception cref="ValueUnavailableException">The index is unchanged, except by a delete.</exception>
+    /// <exception cref="ValueUnavailableException">
+    /// Needed data is not cached or is corrupt. The index is unchanged, unless the command is a delete.
+    /// </exception>
     public WriteOutcome Apply(IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request)
     {
         if (kind == CommandKind.Put && PutFields.Read(request, out var put) is null) return Apply(index, put);

@@ -5,8 +5,9 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.StateMachine.Transactions;
 
 /// <summary>
-/// The branches that a txn and its nested txns take. As in etcd, they are chosen before the first write, so the comparisons of a nested
-/// txn see the store as it was before the outermost txn.
+/// Evaluates the comparisons of an etcd transaction, and records which branches it and its nested txns take, for <see cref="TxnRun"/> to
+/// execute. As in etcd, all branches are chosen before the first write, so the comparisons of a nested txn see the store as it was before
+/// the outermost txn.
 /// </summary>
 internal sealed class TxnPath
 {
@@ -28,8 +29,8 @@ internal sealed class TxnPath
     public bool ReadsBelow(Horizon compacted) => _oldestRead < compacted.All || _oldestJournalRead < compacted.Highest;
 
     /// <summary>
-    /// Whether the txn can fail after its first write. That happens if the response grows too large, or if a put sets <c>ignore_value</c>
-    /// or <c>ignore_lease</c> for a key that the txn has deleted. The same operations can find that a value is not available.
+    /// Whether the txn can fail after its first write, and so may need a rollback. That happens if the response grows too large, if a put
+    /// sets <c>ignore_value</c> or <c>ignore_lease</c> for a key that the txn has deleted, or if needed data cannot be read.
     /// </summary>
     public bool MayFail => _writes && _dependsOnWrites;
 
@@ -73,7 +74,7 @@ internal sealed class TxnPath
 
             _writes |= operation.Kind is TxnOperationKind.Put or TxnOperationKind.DeleteRange;
 
-            // Any operation can find that it needs an index file.
+            // Any operation after the first, and any range, can fail midway because it needs to read an SSTable.
             _dependsOnWrites |= Operations > 0 || !traits.IsOnOneKey;
             _dependsOnWrites |= traits.ReturnsKeys || (operation.Kind == TxnOperationKind.Put && traits.DependsOnState);
             Operations++;

@@ -5,7 +5,10 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Transactions;
 
-/// <summary>Executes a txn along its chosen path. All writes share one new revision, and a range sees the txn's earlier writes.</summary>
+/// <summary>
+/// Executes the operations of an etcd transaction along the branches that <see cref="TxnPath"/> has chosen, and collects their responses.
+/// All writes share one new revision, and a range sees the txn's earlier writes.
+/// </summary>
 internal sealed class TxnRun : IDisposable
 {
     private readonly IKeyIndex? _editor;
@@ -14,7 +17,7 @@ internal sealed class TxnRun : IDisposable
     private TxnAnswer? _answer;
     private long _bytesLeft;
 
-    /// <summary>Only a txn that writes needs an <see cref="IKeyIndex"/>.</summary>
+    /// <summary>For a txn that writes, <paramref name="index"/> must also implement <see cref="IKeyIndex"/>.</summary>
     public TxnRun(IKeyReader index, long revision, long answerLimitBytes, MemoryBudget? memory)
     {
         _memory = memory;

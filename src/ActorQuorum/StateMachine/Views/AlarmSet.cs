@@ -8,6 +8,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Views;
 
+/// <summary>An alarm that is active for one member or for the whole cluster.</summary>
 /// <param name="Type">The kind of the alarm.</param>
 /// <param name="MemberId">The member with the problem, or 0.</param>
 internal readonly record struct ActiveAlarm(AlarmType Type, ulong MemberId) : IComparable<ActiveAlarm>
@@ -71,7 +72,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
     /// <summary>Encodes the alarms deterministically: equal sets produce identical bytes.</summary>
     public byte[] Encode() => new StoredAlarms { Activated = { Activated.Select(Store) }, Raised = { Raised.Select(Store) } }.ToByteArray();
 
-    /// <summary>Returns a refusal if an alarm blocks the request. Requests that can only free space are always permitted.</summary>
+    /// <summary>Returns a rejection if an alarm blocks the request. Requests that can only free space are always permitted.</summary>
     public Refusal? Restrict(CommandKind kind, ReadOnlyMemory<byte> request)
     {
         if (IsEmpty || kind is CommandKind.Alarm or CommandKind.ClusterAlarm or CommandKind.Auth or CommandKind.HashKV
@@ -83,7 +84,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
         return HasNoSpace && RequestCost.NeedsSpace(kind, request) ? s_noSpace : null;
     }
 
-    /// <summary>Applies etcd's AlarmRequest and returns the new set. The answer lists the requested or changed alarms.</summary>
+    /// <summary>Applies etcd's AlarmRequest and returns the new set. The response lists the requested or changed alarms.</summary>
     public AlarmSet Apply(ReadOnlyMemory<byte> request, bool isFromCluster, out byte[] answer, out Refusal? refusal)
     {
         (answer, refusal) = ([], null);

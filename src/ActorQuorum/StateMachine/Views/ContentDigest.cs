@@ -6,9 +6,10 @@ using ActorQuorum.StateMachine.Index;
 namespace ActorQuorum.StateMachine.Views;
 
 /// <summary>
-/// Hashes the readable content of a store: the revision, the compacted revision, the gaps, the keys with their readable versions, and
-/// the leases, users, roles, alarms, past writes and feature level. Compacted versions are ignored even if they are still in memory. The
-/// digest of a view is valid only if it is computed before the next compaction.
+/// Hashes the readable content of a store, so that members can be compared for divergence. The hash covers the revision, the compaction
+/// revision, skipped revisions, the keys with their readable versions, leases, users, roles, alarms, the deduplication tables and the
+/// feature level. Compacted versions are ignored even if they are still in memory. The digest of a view is valid only if it is computed
+/// before the next compaction.
 /// </summary>
 internal static class ContentDigest
 {
@@ -56,7 +57,7 @@ internal static class ContentDigest
     /// <summary>
     /// Hashes the keys and their readable versions up to a revision. Members with the same compacted revision get the same hash.
     /// </summary>
-    /// <remarks><paramref name="onHashed"/> gets the size of each key and version, and can block to slow the work down.</remarks>
+    /// <remarks><paramref name="onHashed"/> receives the size of each key and version, and can block to throttle the work.</remarks>
     public static uint Compute(IKeyReader index, long revision, Horizon compacted, Action<long>? onHashed = null)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -81,7 +82,7 @@ internal sealed class KeyHasher(IncrementalHash hash, Horizon compacted, long re
     private readonly ReadableVersions _readable = new(compacted, revision);
     private bool _hasKey;
 
-    /// <summary>Whether it hashes the checksum of each value, and so does not read the value files.</summary>
+    /// <summary>Whether to hash the checksum of each value instead of its bytes, which avoids reading the value files.</summary>
     public bool UsesChecksums { get; init; }
 
     public void AddAll(IEnumerable<KeyVersion> versions, Action<long>? onHashed = null)

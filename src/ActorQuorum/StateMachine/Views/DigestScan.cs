@@ -6,9 +6,10 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Views;
 
 /// <summary>
-/// Incrementally hashes the users, the roles, the seal of the past writes, and the keys with their readable versions up to
-/// <paramref name="revision"/>. Members with the same compacted revision, auth version and seal index get the same hash, even if
-/// <paramref name="view"/> is at a later revision. The steps can run on any thread.
+/// Computes the hash with which members check that their states have not diverged, in steps that can run on any thread. It covers the users
+/// and roles, the last checkpointed checksum of the deduplication tables, and the keys with their readable versions up to
+/// <paramref name="revision"/>. Members with the same compaction revision, auth version and checkpoint get the same hash, even if
+/// <paramref name="view"/> is at a later revision.
 /// </summary>
 internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
 {
@@ -38,7 +39,7 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
         return !_hasFailed;
     }
 
-    /// <summary>Returns the hash, or null if a compaction dropped versions in the meantime, or an index file could not be read.</summary>
+    /// <summary>Returns the hash, or null if a compaction dropped versions in the meantime or an SSTable could not be read.</summary>
     public ulong? Finish()
     {
         Hasher.EndKey();

@@ -17,15 +17,18 @@ using Google.Protobuf;
 namespace ActorQuorum.StateMachine.Views;
 
 /// <summary>
-/// An immutable view of the store at one revision, based on a frozen root. Only <paramref name="compacted"/> is shared with the store,
-/// so a historical read fails once the store has compacted the requested revision.
+/// An immutable view of the <see cref="KeyValueStore"/> at one revision, which serves read-only requests (ranges, read-only transactions,
+/// lease queries and hashes) on any thread. Only <paramref name="compacted"/> is shared with the live store, so a historical read fails
+/// once the store has compacted the requested revision.
 /// </summary>
 internal sealed class KeyValueView(
     KeyIndexRoot index, long revision, CompactedRevision compacted, long answerLimitBytes, MemoryBudget memory)
 {
     private const int MaxUncountedCursorBytes = 1 << 20;
 
-    /// <summary>An operation of a transaction has about this size or more.</summary>
+    /// <summary>
+    /// The approximate minimum encoded size of a transaction's operation, used to estimate the work from the request size.
+    /// </summary>
     private const int OperationBytes = 16;
 
     public Horizon Horizon { get; } = compacted.Horizon;
@@ -35,12 +38,12 @@ internal sealed class KeyValueView(
     /// <summary>Whether the store has been compacted since the view was created.</summary>
     public bool WasCompactedSince => compacted.Horizon != Horizon;
 
-    /// <summary>Whether such a compaction may have taken old versions from this view.</summary>
+    /// <summary>Whether a later compaction may have removed old versions from this view.</summary>
     public bool MayLackVersions => WasCompactedSince && Index.LosesCompactedVersions;
 
     public IKeyReader Keys { get; } = index;
 
-    /// <summary>The same keys with their files, for snapshots and for the upkeep of the index.</summary>
+    /// <summary>The concrete index behind <see cref="Keys"/>, including its files, for snapshots and background maintenance.</summary>
     public KeyIndexRoot Index => (KeyIndexRoot)Keys;
 
     public long Revision { get; } = revision;
@@ -57,16 +60,19 @@ internal sealed class KeyValueView(
 
     public long QuotaBytes { get; init; } = long.MaxValue;
 
-    /// <summary>The skipped revisions above <see cref="Compacted"/>. They are refused like compacted revisions.</summary>
+    /// <summary>
+    /// The skipped revisions above <see cref="Compacted"/>. Reads at them are rejected like reads at compacted revisions.
+    /// </summary>
     public RevisionGaps Gaps { get; init; } = RevisionGaps.None;
 
+    /// <summary>Executes a read-only request.</summary>
     /// <param name="query">The encoded query.</param>
-    /// <param name="onHashed">For a hash of the keys: gets the size of each piece, and can block or throw.</param>
+    /// <param name="onHashed">For a HashKV request, receives the size of each hashed piece. It can block or throw.</param>
     public CommandResult Query(ReadOnlyMemory<byte> query, Action<long>? onHashed = null)
     {
         using var files = DiskReads.AreForbidden ? null : Index.Older.Pin();
 
-        // A scan holds a block of each run, and the blocks of very long keys are large.
+        // Charge large scans to the memory budget: a scan holds a block of each LSM run, and the blocks of very long keys are large.
         var cursorBytes = Math.Min(Index.Older.CursorBytes, memory.MaxBytes / 2);
         if (cursorBytes <= MaxUncountedCursorBytes || !Scans(query)) return Execute(query, onHashed);
         if (!memory.TryTake(cursorBytes)) return Refusal.NoMemoryFor(cursorBytes, memory.MaxBytes).At(Revision);
@@ -156,7 +162,7 @@ internal sealed class KeyValueView(
             return Refusal.Compacted.At(Revision);
         }
 
-        // The request limit also limits the size of a value.
+        // Exempt a single-key read from the work limit, because the request size limit already bounds the size of a value.
         if (fields.Interval.IsSingle && readRevision == IKeyReader.Newest) ReadMeter.Excuse();
         var result = RangeAnswer.Encode(Keys, fields, readRevision, answerLimitBytes, memory);
 
@@ -232,7 +238,10 @@ internal sealed class KeyValueView(
             ? ToResult(LeaseAnswers.EncodeKeys(Index.GetLeaseKeys(lease).Select(version => version.Key), memory))
         : Refusal.NoSuchLease.At(Revision);
 
-    /// <summary>A txn has two copies of its answer, because the parts are built first.</summary>
+    /// <summary>
+    /// Converts a response to a result, or to an error if it did not fit into memory. A txn needs two copies, because its parts are built
+    /// first.
+    /// </summary>
     private CommandResult ToResult(EncodedAnswer answer, int copies = 1) =>
         answer.IsWritten ? Answer(answer.Bytes) : Refusal.NoMemoryFor(answer.SizeBytes, memory.MaxBytes / copies).At(Revision);
 

@@ -7,12 +7,15 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Views;
 
-/// <summary>A key with at least one lost value.</summary>
-/// <param name="Version">Its newest version whose value is lost. Giving that up also removes the older ones.</param>
+/// <summary>
+/// A key with at least one lost value, meaning a value that is corrupt and that no other member could supply. These keys are reported to
+/// the operator, who can discard them.
+/// </summary>
+/// <param name="Version">The key's newest version whose value is lost. Discarding it also removes the older versions.</param>
 /// <param name="IsCurrent">Whether the key still has that value. Otherwise only its history is affected.</param>
 internal sealed record LostKey(KeyVersion Version, bool IsCurrent)
 {
-    /// <summary>A longer key is cut, and its name ends with a checksum.</summary>
+    /// <summary>The name of a longer key is truncated, and ends with a checksum.</summary>
     private const int MaxNameBytes = 200;
 
     public string Name => GetName(Version.Key);
@@ -34,7 +37,7 @@ internal sealed record LostKey(KeyVersion Version, bool IsCurrent)
         return name.ToString();
     }
 
-    /// <summary>Whether a read of the view can return this version. True if the index cannot be read now.</summary>
+    /// <summary>Whether a read of the view can return this version. Also true if the index is currently unreadable.</summary>
     public static bool IsInUse(KeyValueView view, StoredValue value) =>
         value is KeyVersion version && IsVisible(view, version, Math.Max(version.ModRevision, view.Horizon.For(version.Key)));
 
@@ -51,7 +54,7 @@ internal sealed record LostKey(KeyVersion Version, bool IsCurrent)
     public static string List(IReadOnlyCollection<byte[]> keys, int limit = 10) =>
         string.Join(", ", keys.Take(limit).Select(key => GetName(key))) + (keys.Count > limit ? $" and {keys.Count - limit} more" : "");
 
-    /// <summary>Whether the operator has named this key, by its name or by its own text.</summary>
+    /// <summary>Whether the operator's list contains this key, either by its escaped <see cref="Name"/> or as plain text.</summary>
     public bool IsAmong(IReadOnlySet<string> names) =>
         names.Contains(Name) || (Utf8.IsValid(Version.Key) && names.Contains(Encoding.UTF8.GetString(Version.Key)));
 

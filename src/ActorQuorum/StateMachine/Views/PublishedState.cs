@@ -2,24 +2,29 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.StateMachine.Views;
 
-/// <summary>The state machine after an applied entry. The value is immutable, so any thread can read it.</summary>
+/// <summary>
+/// The immutable state that the state machine publishes to other threads after applying log entries: a read view, and the sizes for
+/// enforcing quotas.
+/// </summary>
 /// <param name="AppliedIndex">The last applied entry.</param>
 /// <param name="AppliedTerm">Its term. Zero if no entry was applied or installed since the node started.</param>
 /// <param name="View">The keys, leases, users and alarms.</param>
 /// <param name="SizeBytes">The size that counts toward the quota, including old versions.</param>
-/// <param name="QuotaBytes">The size at which the leader starts to refuse commands that need memory.</param>
-/// <param name="SurplusRevision">The revision to compact in order to stay within the quota. Zero if that is not needed or useless.</param>
-/// <param name="IsFreeing">Whether compacted versions are still in memory.</param>
+/// <param name="QuotaBytes">The size at which the leader starts to reject commands that need memory.</param>
+/// <param name="SurplusRevision">
+/// The revision to compact to in order to stay within the quota. Zero if no compaction is needed, or if it would not help.
+/// </param>
+/// <param name="IsFreeing">Whether the versions of an earlier compaction are still being freed.</param>
 internal sealed record PublishedState(
     long AppliedIndex, long AppliedTerm, KeyValueView View, long SizeBytes, long QuotaBytes, long SurplusRevision, bool IsFreeing)
 {
-    /// <summary>The <see cref="StoreBytes"/> at which the leader starts to refuse commands that need space.</summary>
+    /// <summary>The <see cref="StoreBytes"/> at which the leader starts to reject commands that need space.</summary>
     public long DiskQuotaBytes { get; init; } = long.MaxValue;
 
-    /// <summary>Whether <see cref="SizeBytes"/> includes the keys in index files.</summary>
+    /// <summary>Whether <see cref="SizeBytes"/> includes the keys in SSTables.</summary>
     public bool CountsAllKeys { get; init; } = true;
 
-    /// <summary>The size of the keys that it does not include.</summary>
+    /// <summary>The size of the keys that <see cref="SizeBytes"/> does not include.</summary>
     public long UncountedBytes { get; init; }
 
     /// <summary>The approximate memory usage.</summary>
@@ -29,12 +34,12 @@ internal sealed record PublishedState(
     /// <summary>The size of the whole store: its keys and its values on the disk, including old versions.</summary>
     public long StoreBytes => SizeBytes + UncountedBytes + View.Keys.Sizes.DiskBytes;
 
-    /// <summary>The disk space that the store needs: its values, its index, and the room to rewrite a part of the index.</summary>
+    /// <summary>The disk space that the store needs: its values, its index, and the free space for rewriting a part of the index.</summary>
     public long FootprintBytes
     {
         get
         {
-            // Without bounded steps, all keys are rewritten next to their old copy.
+            // Without incremental merges, all keys are rewritten while their old copy still exists.
             var index = View.Index;
             if (!index.HasFiles || View.Level < FeatureLevel.BoundedSteps) return StoreBytes + SizeBytes + UncountedBytes;
             var otherBytes = SizeBytes + UncountedBytes - index.Sizes.TotalBytes;
@@ -43,8 +48,8 @@ internal sealed record PublishedState(
     }
 
     /// <summary>
-    /// The memory of the keys that the newest revision has deleted, if all else is compacted. Only a later revision can free it, so it must
-    /// not keep the store from accepting one.
+    /// The memory of the keys that the newest revision has deleted, once everything else is compacted. Only compacting a later revision can
+    /// free it, so it must not prevent the write that would create that revision.
     /// </summary>
     public long PinnedBytes =>
         View.Compacted == View.Revision && !IsFreeing ? View.Keys.Sizes.TotalBytes - View.Keys.Sizes.LatestBytes : 0;

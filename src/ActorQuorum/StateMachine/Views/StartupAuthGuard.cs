@@ -8,11 +8,15 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Views;
 
-/// <summary>
-/// Decides whom a node admits while its applied state is outdated. A node restarts from its snapshot, and applies the rest of its log only
-/// under a leader. Until then, it allows only what both the applied state and the log allow. It admits nobody while it has yet to apply
-/// a command that enables or disables authentication, or the last change to the users that its first leader has reported.
-/// </summary>
+/// <summary>Keeps a restarted node from authorizing clients with outdated users and roles.</summary>
+/// <remarks>
+/// A node restarts from its snapshot, and applies the rest of its log only once a leader confirms that it is committed. Until then:
+/// <list type="number">
+/// <item>It grants only the permissions that the applied state has and that no pending auth change in its log revokes.</item>
+/// <item>It rejects all clients while a command that enables or disables authentication is pending.</item>
+/// <item>It also rejects all clients until it has applied the last auth change that its first leader has reported.</item>
+/// </list>
+/// </remarks>
 internal sealed class StartupAuthGuard
 {
     private readonly LogPosition _switchedAt;
@@ -39,7 +43,9 @@ internal sealed class StartupAuthGuard
 
     private LogPosition LeaderEntry => _leaderEntry?.Value ?? default;
 
-    /// <summary>Returns <see cref="AuthState.Locked"/> until the node knows whom to admit.</summary>
+    /// <summary>
+    /// Returns the auth state to enforce, which is <see cref="AuthState.Locked"/> while the node must reject all clients.
+    /// </summary>
     public AuthState GetState(PublishedState state)
     {
         if (IsLocked(state)) return AuthState.Locked;
@@ -55,8 +61,9 @@ internal sealed class StartupAuthGuard
     }
 
     /// <summary>
-    /// Whether authentication is disabled in the applied state, but may be enabled in the cluster: either another member has said so, or
-    /// the cluster has users and may have gone on while the node was down. This is never true in a cluster that has never had a user.
+    /// Whether authentication is disabled in the applied state, but may be enabled in the cluster: either another member has reported it,
+    /// or the cluster has users and may have committed entries while the node was down. This is never true in a cluster that has never had
+    /// a user.
     /// </summary>
     public bool MayHaveMissedEnable(PublishedState state, bool mayHaveMissedEntries)
     {
@@ -67,7 +74,10 @@ internal sealed class StartupAuthGuard
 
     public bool IsReplaying(PublishedState state) => IsPending(_changedAt, state) || IsPending(LeaderEntry, state);
 
-    /// <summary>Returns an entry at or after the last change to the users. Without authentication, its index is zero.</summary>
+    /// <summary>
+    /// Returns a log position at or after the last auth change, for reporting to other members. Its index is zero if authentication is
+    /// disabled.
+    /// </summary>
     public LogPosition FindUsersEntry(PublishedState state)
     {
         if (!IsLocked(state) && !state.View.Auth.IsEnabled) return default;
@@ -79,10 +89,15 @@ internal sealed class StartupAuthGuard
         return applied.Entry;
     }
 
-    /// <summary>Takes a leader's <see cref="FindUsersEntry"/>. Only the first counts, or each later change would lock the node.</summary>
+    /// <summary>
+    /// Records a leader's <see cref="FindUsersEntry"/>. Only the first report counts, because otherwise every later auth change would lock
+    /// the node again.
+    /// </summary>
     public void HearLeader(LogPosition usersEntry) => _leaderEntry ??= new(usersEntry);
 
-    /// <summary>Takes the <see cref="FindUsersEntry"/> of any member. Each message repeats it, so a lost race does no harm.</summary>
+    /// <summary>
+    /// Records the <see cref="FindUsersEntry"/> of any member. Every message carries it, so an update that is lost in a race is harmless.
+    /// </summary>
     public void HearMember(LogPosition usersEntry, bool isLeader)
     {
         if (isLeader) HearLeader(usersEntry);
@@ -92,7 +107,10 @@ internal sealed class StartupAuthGuard
 
     private bool IsLocked(PublishedState state) => IsPending(_switchedAt, state) || IsPending(LeaderEntry, state);
 
-    /// <summary>Terms never fall along the log. So if an earlier entry has a higher term, a new leader has replaced the command.</summary>
+    /// <summary>
+    /// Whether a log entry has yet to be applied. Terms never decrease along the log, so if an earlier applied entry has a higher term, a
+    /// new leader has overwritten this one.
+    /// </summary>
     private static bool IsPending(LogPosition command, PublishedState state) =>
         state.AppliedIndex < command.Index && state.AppliedTerm <= command.Term;
 
@@ -106,7 +124,7 @@ internal sealed class StartupAuthGuard
         }
         catch (InvalidProtocolBufferException)
         {
-            // The state machine refuses a malformed command, so the command changes nothing.
+            // The state machine rejects a malformed command, so the command changes nothing.
             return null;
         }
     }

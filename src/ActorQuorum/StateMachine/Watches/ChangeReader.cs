@@ -4,14 +4,18 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Watches;
 
-/// <summary>Reads the changes from a revision on: to the end of the older runs if it is in them, and otherwise from memory.</summary>
+/// <summary>
+/// Reads the store's changes in revision order for a <see cref="Watch"/>. If the start revision is in the older layers of the LSM tree, it
+/// reads to the end of those layers, and otherwise it reads the in-memory history.
+/// </summary>
 /// <remarks>
-/// The changes are ordered by revision, so a watch of a few quiet keys would read all others too. After many such changes, the reader
-/// looks at the versions of its own keys instead, and jumps to their revisions. It spends no more on that than it has wasted so far.
+/// Changes are ordered by revision, so a watch on a few rarely changed keys would have to read the changes of all other keys too. After
+/// many such unwanted changes, the reader looks up the versions of the watched keys instead, and jumps to their revisions. That search is
+/// abandoned once it costs more than the unwanted changes did.
 /// </remarks>
 internal struct ChangeReader : IDisposable
 {
-    /// <summary>After this many changes of other keys, a search by key is worth a try.</summary>
+    /// <summary>After this many consecutive changes of other keys, a search by key is attempted.</summary>
     private const int MinUnwanted = 256;
 
     private readonly WatchSource _source;
@@ -31,7 +35,7 @@ internal struct ChangeReader : IDisposable
     /// <param name="source">The changes.</param>
     /// <param name="revision">The first revision.</param>
     /// <param name="options">The watch.</param>
-    /// <param name="published">A recent view, whose tree has the keys of the changes in memory.</param>
+    /// <param name="published">A recent view of the index, whose memtable is used to search the in-memory changes by key.</param>
     public ChangeReader(WatchSource source, long revision, WatchOptions options, IKeyReader? published = null)
     {
         _source = source;
@@ -52,7 +56,7 @@ internal struct ChangeReader : IDisposable
 
     private readonly byte[] Key => ReadsFiles ? _change.Key : _recent.Current.Key;
 
-    /// <summary>Moves to the next change. It can be one of another key.</summary>
+    /// <summary>Moves to the next change, which may belong to a key that is not watched.</summary>
     public bool MoveNext()
     {
         if (_unwanted >= _maxUnwanted) SkipUnwanted();
@@ -61,8 +65,8 @@ internal struct ChangeReader : IDisposable
         return true;
     }
 
-    /// <summary>Returns the current change with its predecessor, or null if the watch does not want it.</summary>
-    /// <param name="first">The change before it, if the revision has both put and deleted the key.</param>
+    /// <summary>Returns the current change, linked to its previous version, or null if the watch excludes it.</summary>
+    /// <param name="first">If one transaction both put and deleted the key, the earlier of those two changes. Otherwise null.</param>
     public readonly KeyVersion? Load(out KeyVersion? first)
     {
         first = null;
@@ -82,7 +86,7 @@ internal struct ChangeReader : IDisposable
         else _recent = _source.History.ReadFrom(revision);
     }
 
-    /// <summary>Two runs can list the same key for one revision.</summary>
+    /// <summary>Skips duplicates, because two layers can list the same key for one revision.</summary>
     private bool MoveInFiles()
     {
         var previous = _change;
@@ -111,7 +115,10 @@ internal struct ChangeReader : IDisposable
         _unwanted = 0;
     }
 
-    /// <summary>Gives up if the keys have more versions than there were unwanted changes.</summary>
+    /// <summary>
+    /// Collects the revisions in which the watched keys changed. It stops without a result if they have more versions than there were
+    /// unwanted changes.
+    /// </summary>
     private void Search(long fromRevision)
     {
         var layers = ReadsFiles ? _source.Older : FindTree();

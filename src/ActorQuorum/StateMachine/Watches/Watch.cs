@@ -4,6 +4,7 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Watches;
 
+/// <summary>The result of reading from a <see cref="Watch"/>.</summary>
 internal enum WatchState
 {
     /// <summary>All changes so far were read.</summary>
@@ -23,17 +24,18 @@ internal enum WatchState
 internal readonly record struct WatchLimits(int MaxChanges, long MaxBytes, int MaxListed = int.MaxValue);
 
 /// <summary>
-/// Reads the changes to a range of keys. A watch stores only the next revision and buffers nothing, so a slow reader costs no memory.
-/// A single consumer reads until the watch is up to date, calls <see cref="TryWait"/>, and reads again when <see cref="OnReady"/> fires.
+/// The server-side cursor of an etcd watch, which reads the changes to a range of keys. It stores only the next revision and buffers
+/// nothing, so a slow client costs no memory. A single consumer reads until the watch is up to date, calls <see cref="TryWait"/>, and reads
+/// again when <see cref="OnReady"/> fires.
 /// </summary>
 internal sealed class Watch : IDisposable
 {
     private const int MaxVersionsPerRead = 64 << 10;
 
-    /// <summary>A change from the index files needs a search in each run.</summary>
+    /// <summary>The cost of a change from the SSTables relative to one in memory, because it needs a lookup in each run.</summary>
     private const int StepsPerStoredChange = 8;
 
-    /// <summary>The memory for a change from an index file and for its predecessor, besides their keys.</summary>
+    /// <summary>The memory for a change that is loaded from an SSTable and for its predecessor, excluding their keys.</summary>
     private const int LoadedChangeBytes = 400;
     private readonly WatchHub _hub;
     private readonly bool _wasCompacted;
@@ -80,7 +82,8 @@ internal sealed class Watch : IDisposable
         var history = source.History;
         using var reader = new ChangeReader(source, start, Options, _hub.Published);
 
-        // The client may know changes that are lost. Check after creating the reader, which must not get past an unnoticed gap.
+        // A start revision that a restore has skipped means that the client may have seen changes that are lost. Check after creating the
+        // reader, so that it cannot pass a gap that was added in between.
         if (history.Gaps.InvalidatesWatchFrom(_from)) return WatchState.Compacted;
         var (revision, latest, versions, sizeBytes, loadedBytes) = (start - 1, reader.Latest, 0, 0L, 0L);
         while (source.Kept.For(Options.Keys) <= start && reader.MoveNext())
@@ -120,7 +123,7 @@ internal sealed class Watch : IDisposable
         return latest < reader.Latest || (reader.ReadsFiles && latest < history.Revision) ? WatchState.Behind : WatchState.UpToDate;
     }
 
-    /// <summary>Like <see cref="Read"/> into an empty list. Returns null if the read is long, or needs the disk.</summary>
+    /// <summary>Like <see cref="Read"/> into an empty list, but returns null instead of doing a long read or accessing the disk.</summary>
     public WatchState? TryReadAtOnce(List<KeyVersion> changes, in WatchLimits limits)
     {
         try
@@ -137,7 +140,7 @@ internal sealed class Watch : IDisposable
     }
 
     /// <summary>Like <see cref="Read"/> into an empty list, but a long read continues on another thread.</summary>
-    /// <exception cref="QuorumException">An index file is damaged, or a revision does not fit into memory.</exception>
+    /// <exception cref="QuorumException">An SSTable is corrupt, or a revision does not fit into memory.</exception>
     public ValueTask<WatchState> ReadAsync(List<KeyVersion> changes, in WatchLimits limits, ReadTurn turn) =>
         TryReadAtOnce(changes, limits) is { } state ? new(state) : new(ReadOnThreadAsync(changes, limits, turn));
 
@@ -150,7 +153,7 @@ internal sealed class Watch : IDisposable
         : (_wasCompacted && !IsCopy) || _hub.Source.History.Gaps.InvalidatesWatchFrom(_from) ? WatchState.Compacted
         : null;
 
-    /// <summary>Enumerates the changes of one revision without collecting them. It can wait for index files.</summary>
+    /// <summary>Enumerates the changes of one revision without collecting them. It can block on disk reads.</summary>
     /// <exception cref="ValueUnavailableException">The revision has been compacted, so changes may be missing.</exception>
     public IEnumerable<KeyVersion> ReadRevision(long revision)
     {
@@ -200,7 +203,7 @@ internal sealed class Watch : IDisposable
         }
         catch (ValueUnavailableException)
         {
-            // A merge has replaced the file.
+            // A merge (LSM compaction) has replaced the file, so the caller must read again.
             changes.Clear();
             return WatchState.Behind;
         }

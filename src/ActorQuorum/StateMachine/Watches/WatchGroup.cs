@@ -3,6 +3,7 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Watches;
 
+/// <summary>The watches on one key or range, which the <see cref="WatchHub"/> matches against a change together.</summary>
 internal sealed class WatchGroup(KeyInterval keys)
 {
     public KeyInterval Keys { get; } = keys;

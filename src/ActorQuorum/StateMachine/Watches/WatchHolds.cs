@@ -1,12 +1,13 @@
 namespace ActorQuorum.StateMachine.Watches;
 
 /// <summary>
-/// The revisions that the server is still delivering to live watchers. A compaction frees them only afterwards, unless space is short.
-/// Otherwise one large revision could push itself out of the history that is kept for watches. Any thread can use this class.
+/// Pins the revisions that the server is still delivering to watch clients, so that compaction frees them only afterwards, unless space is
+/// short. Without a pin, one large revision could exceed the history that is retained for watches, and be freed before it is delivered. Any
+/// thread can use this class.
 /// </summary>
 internal sealed class WatchHolds
 {
-    /// <summary>A slow client holds history for at most this long.</summary>
+    /// <summary>A slow client can pin history for at most this long.</summary>
     public static readonly TimeSpan MaxTime = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();

@@ -6,12 +6,18 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Watches;
 
+/// <summary>Where watches read changes from: the in-memory history, and the older layers of the LSM tree.</summary>
 internal sealed record WatchSource(KeyHistory History, CompactedRevision Compacted, RunSet Older)
 {
-    /// <summary>The oldest changes that an open watch can still read.</summary>
+    /// <summary>
+    /// The oldest revision that an open watch can still read. It can be below the compaction revision, because history is retained for
+    /// lagging watches.
+    /// </summary>
     public Horizon Kept => Compacted.Horizon with { All = History.Oldest };
 
-    /// <summary>Returns the history in memory that has a revision, or null.</summary>
+    /// <summary>
+    /// Returns the history of the active or frozen memtable that contains a revision, or null if the revision is on disk.
+    /// </summary>
     public KeyHistory? FindHistory(long revision) => revision > History.Start ? History : FindSealed(revision);
 
     private KeyHistory? FindSealed(long revision) =>
@@ -58,7 +64,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
 
     public WatchSource Source => _source;
 
-    /// <summary>The keys of the published state. A watch that is behind searches them.</summary>
+    /// <summary>The index of the published state, which a lagging watch uses to search for its keys.</summary>
     public IKeyReader? Published { get; set; }
 
     public bool IsStopped => _isStopped || _isSuspended;
@@ -85,7 +91,10 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// are no watches. Only the thread that modifies the store may call this method.
     /// </summary>
     /// <param name="revision">The current revision.</param>
-    /// <param name="isExact">Whether to keep nothing for watches that are up to date. A few deletes can pin any amount of disk.</param>
+    /// <param name="isExact">
+    /// Whether to retain nothing when all watches are up to date. This matters with value files, because a few deletes can pin any amount
+    /// of disk space.
+    /// </param>
     public long GetOldestNeeded(long revision, bool isExact = false)
     {
         if (Count == 0) return revision;
@@ -93,7 +102,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         return Math.Min(Holds.Oldest, isExact ? Math.Max(recent, FindReadByAll()) : recent);
     }
 
-    /// <summary>Returns a revision that all watches have read, or zero if that is not known at once.</summary>
+    /// <summary>Returns a revision that all watches have read, or zero if that cannot be determined without blocking.</summary>
     public long FindReadByAll()
     {
         if (!_gate.TryEnter()) return 0;
@@ -110,7 +119,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         if (Volatile.Read(ref _waiting) > 0) Schedule();
     }
 
-    /// <summary>Switches to the history of a newly installed snapshot, or to other runs with the same content.</summary>
+    /// <summary>Switches to the history of a newly installed snapshot, or to new LSM layers with the same content.</summary>
     public void ReplaceSource(KeyHistory history, CompactedRevision compacted, RunSet older) => _source = new(history, compacted, older);
 
     /// <summary>Closes all watches when the node stops.</summary>
@@ -120,7 +129,9 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         SetSuspended(true);
     }
 
-    /// <summary>Closes all watches, and those that open meanwhile, because the store's changes may be wrong.</summary>
+    /// <summary>
+    /// While suspended, all watches are closed, including newly opened ones. This is used when the store's state may be wrong.
+    /// </summary>
     public void SetSuspended(bool isSuspended)
     {
         var woken = new List<Watch>();
@@ -212,7 +223,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         var (source, first, versions) = (_source, _matchedRevision + 1, 0);
         if (source.FindHistory(first) is not { } memory)
         {
-            // The changes are in index files, so each watch reads them for itself.
+            // The changes are not in memory, so wake all watches and let each read them itself.
             WakeAll(woken);
             Volatile.Write(ref _matchedRevision, source.History.Start);
             return;

@@ -3,13 +3,19 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Watches;
 
+/// <summary>
+/// The key range and the event filters of a <see cref="Watch"/>. Instances are compared by value, including the bytes of the range.
+/// </summary>
 internal sealed record WatchOptions(KeyInterval Keys)
 {
     public bool SkipsPuts { get; init; }
 
     public bool SkipsDeletes { get; init; }
 
-    /// <summary>Whether <see cref="Watch.GetPrevious"/> need not find versions in index files.</summary>
+    /// <summary>
+    /// Whether the client does not need previous values, so that they are not looked up in older LSM layers for
+    /// <see cref="Watch.GetPrevious"/>.
+    /// </summary>
     public bool SkipsPrevious { get; init; }
 
     public bool Includes(KeyVersion change) => Accepts(change) && Keys.Contains(change.Key);

@@ -21,7 +21,7 @@ internal readonly record struct KeyedWrite(UInt128 Key, uint Fingerprint)
         // UTF-8 never contains the byte 0xff, so two different pairs never give the same input.
         SHA256.HashData([.. Encoding.UTF8.GetBytes(owner), 0xff, .. key], hash);
 
-        // The server chooses a new lease id for each attempt of a grant, so only the time to live counts.
+        // The server chooses a new lease ID for each attempt of a grant, so only the TTL identifies the request.
         var fingerprint = kind == CommandKind.LeaseGrant && LeaseFields.Read(request, out var lease) is null
             ? (uint)lease.GrantedTtlSeconds
             : Crc32C.Append((uint)kind, request.Span);
@@ -30,8 +30,9 @@ internal readonly record struct KeyedWrite(UInt128 Key, uint Fingerprint)
 }
 
 /// <summary>
-/// The results of successful writes that had an idempotency key. A full table refuses new keys, because forgetting an old one early
-/// could let its write happen twice.
+/// The replicated table that maps each idempotency key to the result of its successful write, so that a retry with the same key is not
+/// applied again. It is part of <see cref="PastWrites"/>. A full table rejects new keys, because evicting an old one early could let its
+/// write be applied twice.
 /// </summary>
 internal sealed class IdempotencyKeys
 {
@@ -52,7 +53,7 @@ internal sealed class IdempotencyKeys
 
     public ulong Checksum { get; private set; }
 
-    /// <summary>Returns the first result, an error if the key belongs to another request, or null if the key is new.</summary>
+    /// <summary>Returns the original result, an error if the key was used for a different request, or null if the key is new.</summary>
     public CommandResult? Find(in KeyedWrite write) => _byKey.GetValueOrDefault(write.Key) switch
     {
         null => null,
@@ -72,7 +73,7 @@ internal sealed class IdempotencyKeys
         }
     }
 
-    /// <summary>Copies the table. Each of the returned steps writes a small part of the copy.</summary>
+    /// <summary>Copies the table for a snapshot. Each of the returned steps writes a small part of the copy.</summary>
     public IEnumerable<Action<ISnapshotSink>> Capture()
     {
         var all = _byAge.ToArray();

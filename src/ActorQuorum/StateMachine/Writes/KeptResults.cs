@@ -4,13 +4,17 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Writes;
 
-/// <summary>Limits the memory of the results that wait for a retry, and writes them to snapshots.</summary>
+/// <summary>
+/// A memory budget for the write results that are remembered in order to respond to retries. It replaces a result that is too large with a
+/// shorter one, and also serializes results for snapshots. <see cref="WriteSessions"/> and <see cref="IdempotencyKeys"/> each have an
+/// instance.
+/// </summary>
 /// <param name="limitBytes">The limit for all payloads and error texts together.</param>
 internal sealed class KeptResults(long limitBytes)
 {
     public const int MaxPayloadBytes = 4 << 10;
 
-    /// <summary>Results up to this size are always kept. The limit on their number bounds their memory.</summary>
+    /// <summary>Results up to this size are always kept and not counted, because the tables limit their number.</summary>
     private const int SmallBytes = 64;
 
     private const int MaxCode = 16;
@@ -18,7 +22,8 @@ internal sealed class KeptResults(long limitBytes)
     public long SizeBytes { get; private set; }
 
     /// <summary>
-    /// Returns what to keep of a result. It is the same on every node, although only the leader builds a large payload.
+    /// Charges a result to the budget, and returns the form in which to store it. That form is the same on every node, although only the
+    /// leader builds a large payload.
     /// </summary>
     public CommandResult Keep(CommandResult result)
     {

@@ -6,7 +6,7 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Writes;
 
-/// <summary>One attempt of a write that has a number, a key or both.</summary>
+/// <summary>Identifies a write for deduplication: by its sequence number in a client session, by an idempotency key, or by both.</summary>
 internal readonly record struct WriteAttempt(string Owner, WriteNumber? Number, KeyedWrite? Keyed)
 {
     public static WriteAttempt Create(in WriteEnvelope envelope, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request)
@@ -16,17 +16,19 @@ internal readonly record struct WriteAttempt(string Owner, WriteNumber? Number, 
     }
 }
 
-/// <summary>A summary of the past writes, for a view.</summary>
+/// <summary>A summary of the deduplication tables, which is published with each read view.</summary>
 /// <param name="Checksum">The checksum of both tables.</param>
-/// <param name="OldestSessionUse">The log index at which the idlest session was last used, or zero.</param>
+/// <param name="OldestSessionUse">The log index at which the least recently used session was last used, or zero.</param>
 /// <param name="OldestKey">The log index of the oldest idempotency key, or zero.</param>
-/// <param name="SealIndex">The log index of the last <see cref="CommandKind.ForgetWrites"/>, or zero.</param>
-/// <param name="Seal">The checksum after that command. Members can compare it while further writes arrive.</param>
+/// <param name="SealIndex">The log index of the last <see cref="CommandKind.ForgetWrites"/>, which serves as a checkpoint, or zero.</param>
+/// <param name="Seal">The checksum at that checkpoint. Members can compare it even while further writes change the tables.</param>
 internal readonly record struct WriteSummary(ulong Checksum, long OldestSessionUse, long OldestKey, long SealIndex, ulong Seal);
 
 /// <summary>
-/// Recognizes the retries of writes (docs/internals/state-machine.md, "Writes that happen once"). One thread applies commands, and any
-/// thread can call <see cref="Find"/>.
+/// The replicated tables that make retried writes take effect exactly once (Raft dissertation §6.3). <see cref="WriteSessions"/> remembers
+/// results by client session and sequence number, and <see cref="IdempotencyKeys"/> by idempotency key. Old entries expire through a
+/// <see cref="CommandKind.ForgetWrites"/> command, so that all members drop them at the same log index. One thread applies commands, and
+/// any thread can call <see cref="Find"/>.
 /// </summary>
 internal sealed class PastWrites
 {
@@ -41,7 +43,10 @@ internal sealed class PastWrites
 
     private ulong Checksum => Sessions.Checksum + Keys.Checksum;
 
-    /// <summary>Encodes <see cref="CommandKind.ForgetWrites"/>: the last log index of the sessions, and of the keys, to forget.</summary>
+    /// <summary>
+    /// Encodes a <see cref="CommandKind.ForgetWrites"/> command, which expires the sessions and the idempotency keys that were last used at
+    /// or before the given log indexes.
+    /// </summary>
     public static ReadOnlyMemory<byte> EncodeForget(long sessionsUpTo, long keysUpTo)
     {
         var buffer = new byte[Command.PrefixBytes + (2 * sizeof(long))];
@@ -62,7 +67,9 @@ internal sealed class PastWrites
         }
     }
 
-    /// <summary>Whether an attempt has no result, and is too old for any later entry. Any thread can call this.</summary>
+    /// <summary>
+    /// Whether an attempt has no remembered result, and is too old to be applied at any later log index. Any thread can call this.
+    /// </summary>
     public bool IsExpired(in WriteAttempt attempt)
     {
         lock (_gate) return Find(attempt, isAuthenticated: true) is null && Check(attempt, index: long.MaxValue) is not null;
@@ -73,8 +80,8 @@ internal sealed class PastWrites
         attempt.Number is { } number && !Sessions.IsNew(number, attempt.Owner, index) ? Refusal.SessionExpired : null;
 
     /// <summary>
-    /// Remembers a result. A session keeps an error too, so that a late copy of the write cannot succeed after the caller has seen the
-    /// error. A key does not, so that the caller can try again with it.
+    /// Remembers a result. A session also remembers an error, so that a delayed duplicate cannot succeed after the caller has seen that
+    /// error. An idempotency key does not, so that the caller can retry with the same key.
     /// </summary>
     public void Add(in WriteAttempt attempt, long index, CommandResult result)
     {
@@ -87,8 +94,8 @@ internal sealed class PastWrites
     }
 
     /// <summary>
-    /// Remembers in the session what a key has answered. Otherwise a late copy of this attempt would be applied once the key has expired.
-    /// Returns false if the session needs no change.
+    /// Copies a result that was found by idempotency key into the session, because otherwise a delayed duplicate of this attempt would be
+    /// applied once the key has expired. Returns false if the session needs no change.
     /// </summary>
     public bool AddRepeat(in WriteAttempt attempt, long index, CommandResult result)
     {
@@ -111,7 +118,9 @@ internal sealed class PastWrites
         return null;
     }
 
-    /// <summary>Copies the tables, and returns the steps that write the copy. Returns null if there has never been such a write.</summary>
+    /// <summary>
+    /// Copies the tables for a snapshot, and returns the steps that write the copy. Returns null if the tables have never been used.
+    /// </summary>
     public IEnumerable<Action<ISnapshotSink>>? Capture()
     {
         var seal = _seal;

@@ -1,6 +1,9 @@
 namespace ActorQuorum.StateMachine.Writes;
 
-/// <summary>Hashes one record of a table. The table's checksum is the sum of these hashes, so each change updates it at once.</summary>
+/// <summary>
+/// Hashes one record of a deduplication table (<see cref="WriteSessions"/> or <see cref="IdempotencyKeys"/>). A table's checksum is the sum
+/// of its records' hashes, so it can be updated incrementally when a record is added or removed.
+/// </summary>
 internal static class RecordHash
 {
     private const ulong Multiplier = 0x9E37_79B9_7F4A_7C15;

@@ -6,10 +6,14 @@ using ActorQuorum.Durability.Snapshots;
 namespace ActorQuorum.StateMachine.Writes;
 
 /// <summary>
-/// The results of numbered writes, until their sender has seen them (dissertation §6.3). Whenever a result is forgotten earlier, a
-/// horizon moves past its log index. A write that began before the horizon is refused, because it may have been applied.
+/// Raft client sessions (dissertation §6.3): the replicated table that remembers the result of each write by session and sequence number
+/// until the sender acknowledges it, so that a retry is not applied twice.
 /// </summary>
-/// <remarks>The limits are part of the state machine, so they must be the same on all nodes.</remarks>
+/// <remarks>
+/// A session is registered by its first write, and the least recently used sessions are evicted. Whenever an unacknowledged result is
+/// evicted, a watermark advances to its log index. An unknown write that was first sent before the watermark is rejected, because it may
+/// already have been applied. The limits are part of the state machine, so they must be the same on all nodes.
+/// </remarks>
 internal sealed class WriteSessions
 {
     public const int MaxSessions = 16 << 10;
@@ -22,12 +26,12 @@ internal sealed class WriteSessions
     private int _resultCount;
     private ulong _sum;
 
-    /// <summary>The last log index at which a forgotten session was used.</summary>
+    /// <summary>The eviction watermark: the last log index at which an evicted session was used.</summary>
     private long _horizon;
 
     public int Count => _byId.Count;
 
-    /// <summary>The log index at which the idlest session was last used, or zero if there is no session.</summary>
+    /// <summary>The log index at which the least recently used session was last used, or zero if there is no session.</summary>
     public long OldestUse => _byLastUse.First?.Value.LastUse ?? 0;
 
     public ulong Checksum => _sum + (ulong)_horizon;
@@ -39,7 +43,9 @@ internal sealed class WriteSessions
             ? session.Results[position].Result
             : null;
 
-    /// <summary>Whether a write without a result has certainly never been applied, and may be applied at an index.</summary>
+    /// <summary>
+    /// Whether a write that has no remembered result has certainly never been applied, and so may be applied at <paramref name="index"/>.
+    /// </summary>
     public bool IsNew(in WriteNumber write, string owner, long index) => write.Since < index
         && (_byId.GetValueOrDefault(write.Session)?.Value is { } session
             ? session.IsOwnedBy(write, owner) && write.Number >= session.Floor && write.Since >= session.Horizon
@@ -54,7 +60,7 @@ internal sealed class WriteSessions
         }
         else
         {
-            // An earlier session with this id may have been forgotten.
+            // Inherit the watermark, because an earlier session with this ID may have been evicted.
             _byId[write.Session] = node = new(new(write.Session, write.IsFromNode ? null : owner) { Horizon = _horizon });
         }
 
@@ -64,7 +70,8 @@ internal sealed class WriteSessions
         var seen = session.Search(session.Floor);
         RemoveResults(session, seen < 0 ? ~seen : seen);
 
-        // A put in a batch can have the number of that batch, because a client chooses the id of its session.
+        // The number can already be present: a client chooses its session ID, so a put in a batch can have the same session and number as
+        // the batch itself.
         var position = session.Search(write.Number);
         if (position < 0) Insert(session, ~position, new(write.Number, index, _kept.Keep(result)));
         if (session.Results.Count > MaxResultsPerSession)
@@ -79,13 +86,13 @@ internal sealed class WriteSessions
         while (_byId.Count > MaxSessions || _resultCount > MaxResults) ForgetIdlest();
     }
 
-    /// <summary>Forgets the sessions that were last used at or before an index.</summary>
+    /// <summary>Evicts the sessions that were last used at or before a log index.</summary>
     public void ForgetUpTo(long index)
     {
         while (_byId.Count > 0 && OldestUse <= index) ForgetIdlest();
     }
 
-    /// <summary>Copies the table. Each of the returned steps writes a small part of the copy.</summary>
+    /// <summary>Copies the table for a snapshot. Each of the returned steps writes a small part of the copy.</summary>
     public IEnumerable<Action<ISnapshotSink>> Capture()
     {
         var (horizon, sessions) = (_horizon, _byLastUse.Select(session => session with { Results = [.. session.Results] }).ToList());
@@ -165,16 +172,18 @@ internal sealed class WriteSessions
         }
     }
 
-    /// <param name="Id">The id that the sender has chosen.</param>
+    /// <summary>One sender's session.</summary>
+    /// <param name="Id">The ID that the sender has chosen.</param>
     /// <param name="Owner">The user's name, empty without a user, and null for the session of a node.</param>
     private sealed record Session(long Id, string? Owner)
     {
         /// <summary>Ordered by number.</summary>
         public List<Kept> Results { get; init; } = [];
 
+        /// <summary>The sender has acknowledged all results below this sequence number.</summary>
         public long Floor { get; set; }
 
-        /// <summary>No result after this log index was forgotten while the sender still waited for it.</summary>
+        /// <summary>The session's eviction watermark: no unacknowledged result after this log index has been evicted.</summary>
         public long Horizon { get; set; }
 
         public long LastUse { get; set; }

@@ -5,7 +5,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>The keys of one journal, while a <see cref="JournalChange"/> is applied.</summary>
+/// <summary>
+/// The context in which an <see cref="IJournalStep"/> is applied: it gives the step access to one journal's keys at the new revision, and
+/// tracks whether the step wrote anything.
+/// </summary>
 internal sealed class ChangeScope(IKeyIndex index, PersistenceKeys keys, long revision, JournalShare? share, long raftId)
 {
     public IKeyIndex Index => index;
@@ -14,7 +17,7 @@ internal sealed class ChangeScope(IKeyIndex index, PersistenceKeys keys, long re
 
     public long Revision => revision;
 
-    /// <summary>Null for a journal on one cluster.</summary>
+    /// <summary>The slices (groups of persistence IDs) assigned to this cluster, or null for a journal on one cluster.</summary>
     public JournalShare? Share => share;
 
     public long RaftId => raftId;
@@ -31,7 +34,7 @@ internal sealed class ChangeScope(IKeyIndex index, PersistenceKeys keys, long re
 
     public bool Owns(KeyName id) => share?.Owns(Slices.Of(id)) ?? true;
 
-    /// <exception cref="InvalidDataException">The record is damaged.</exception>
+    /// <exception cref="InvalidDataException">The record is corrupt.</exception>
     public IdRecord ReadRecord(KeyName id) =>
         Find(keys.Head(id)) is { } head ? IdRecord.Decode(head.Key, head.Value.Span, head.CreateRevision) : IdRecord.None;
 

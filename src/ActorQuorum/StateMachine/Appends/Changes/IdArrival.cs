@@ -2,11 +2,14 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>Gives the owner of a slice the record of an id: from an earlier cluster, or from an import.</summary>
-/// <param name="PersistenceId">The persistence id. It is needed only if the record has events.</param>
-/// <param name="Id">Its name in keys.</param>
+/// <summary>
+/// A journal step that stores the metadata of a persistence ID (its <see cref="IdRecord"/>) in the cluster that owns the ID. The record is
+/// either copied from the previous owner after a move, or created by an import.
+/// </summary>
+/// <param name="PersistenceId">The persistence ID. It is needed only if the record has events.</param>
+/// <param name="Id">The persistence ID as it is encoded in keys.</param>
 /// <param name="Record">The record.</param>
-/// <param name="IsImport">Whether the id must be new.</param>
+/// <param name="IsImport">True for an import, which requires that the persistence ID has no events yet.</param>
 internal sealed record IdArrival(string PersistenceId, KeyName Id, IdRecord Record, bool IsImport) : IJournalStep
 {
     public const int Kind = 0;
@@ -23,14 +26,16 @@ internal sealed record IdArrival(string PersistenceId, KeyName Id, IdRecord Reco
         var stored = scope.ReadRecord(Id);
         if (IsImport && (stored.Head > 0 || stored.IsErasing)) return ChangeResult.Outdated;
 
-        // After the settlement, a late copy would bring back an id that has been erased since.
+        // Once all records of the slice have been copied (it is settled), a late copy could resurrect an ID that has since been erased.
         if (!IsImport && (stored.IsErasing || scope.Share?.IsSettled(Slices.Of(Id)) != false)) return ChangeResult.Done;
         if (stored.CreatedAt == 0 || IsImport) Create(scope, stored);
         else Complete(scope, stored);
         return ChangeResult.Done;
     }
 
-    /// <summary>Earlier releases find the former events through the list of ids.</summary>
+    /// <summary>
+    /// Stores the record, and adds the ID to the list of persistence IDs, through which older releases find its earlier events.
+    /// </summary>
     private void Create(ChangeScope scope, IdRecord stored)
     {
         scope.Put(Id, Record with { SnapshotClusters = Record.SnapshotClusters | stored.SnapshotClusters });
@@ -40,7 +45,10 @@ internal sealed record IdArrival(string PersistenceId, KeyName Id, IdRecord Reco
         scope.Put(scope.Keys.Id(Id), listed.Written.ToArray());
     }
 
-    /// <summary>A writer has continued the id before its record arrived. The head that it has built on counts.</summary>
+    /// <summary>
+    /// Merges the copied record into the one that a writer created before the copy arrived. The earlier events are adopted only if they end
+    /// at the sequence number from which that writer continued.
+    /// </summary>
     private void Complete(ChangeScope scope, IdRecord stored)
     {
         var listed = scope.Find(scope.Keys.Id(Id));

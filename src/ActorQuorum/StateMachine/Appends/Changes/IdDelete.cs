@@ -4,17 +4,20 @@ using ActorQuorum.StateMachine.Appends.Changes;
 namespace ActorQuorum.StateMachine.Appends;
 
 /// <summary>
-/// Records how far an id is deleted, and deletes some of those events in the same revision. So no event is ever missing without a record
-/// that says why, even if the cluster is restored in the middle of a delete.
+/// A journal step that records up to which sequence number a persistence ID is deleted, and deletes some of those events in the same
+/// revision. Doing both atomically ensures that the <see cref="IdRecord"/> explains every missing event, even if the cluster is restored in
+/// the middle of a delete. Events that projections still need are copied first; see <see cref="SlotKeeper"/>.
 /// </summary>
-/// <param name="Id">The persistence id.</param>
+/// <param name="Id">The persistence ID.</param>
 /// <param name="CreatedAt">The <see cref="IdRecord.CreatedAt"/> that the sender has read.</param>
 /// <param name="To">The last event to delete, or <see cref="Erasing"/>.</param>
 internal sealed record IdDelete(KeyName Id, long CreatedAt, long To) : IJournalStep
 {
     public const int Kind = 1;
 
-    /// <summary>The events go only while their id is being erased.</summary>
+    /// <summary>
+    /// A value for <see cref="To"/> that deletes the events only if the persistence ID is being erased (removed without a trace).
+    /// </summary>
     public const long Erasing = long.MaxValue;
 
     private const int OwnerFlag = 1;
@@ -24,13 +27,16 @@ internal sealed record IdDelete(KeyName Id, long CreatedAt, long To) : IJournalS
     /// <inheritdoc cref="IdRecord.DeletedWriter"/>
     public int Writer { get; init; }
 
-    /// <summary>Whether the cluster must own the slice. Otherwise the record may have moved on without this delete.</summary>
+    /// <summary>
+    /// Whether this cluster must own the persistence ID. Without that check, the record may already have been copied to a new owner, which
+    /// would miss this delete.
+    /// </summary>
     public bool IsForOwner { get; init; }
 
     /// <inheritdoc cref="IdRecord.NeedsSnapshot"/>
     public bool NeedsSnapshot { get; init; }
 
-    /// <summary>Whether that snapshot must be among the keys of this journal in this cluster.</summary>
+    /// <summary>Whether the step must verify that the snapshot exists in this cluster and journal.</summary>
     public bool ChecksSnapshot { get; init; }
 
     public DeleteBatch? Batch { get; init; }
@@ -52,7 +58,7 @@ internal sealed record IdDelete(KeyName Id, long CreatedAt, long To) : IJournalS
             Trim = trim.IsEmpty ? null : RecordTrim.Read(trim) ?? throw reader.Damaged(),
         };
 
-        // The permission is checked for the outer prefix.
+        // Permissions are checked only for the outer request's key prefix, so the nested request must use the same one.
         var innerPrefix = delete.Batch?.Keys.Prefix ?? delete.Trim?.Keys.Prefix ?? prefix;
         return delete.To >= 0 && innerPrefix == prefix && (batch.IsEmpty || trim.IsEmpty) ? delete : throw reader.Damaged();
     }
@@ -78,7 +84,8 @@ internal sealed record IdDelete(KeyName Id, long CreatedAt, long To) : IJournalS
         scope.HasChanged = outcome?.HasChanged == true;
         if (copies is not null) SlotKeeper.Store(scope, copies);
 
-        // A step without events always writes the record. That wakes the live queries of releases that know no map.
+        // A step without events always writes the record, in order to wake the live queries of releases that do not support several
+        // clusters.
         if (changed != record || outcome is null) scope.Put(Id, changed);
         return ChangeResult.Done;
     }

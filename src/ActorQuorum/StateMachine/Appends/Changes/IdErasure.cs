@@ -3,9 +3,15 @@ using ActorQuorum.StateMachine.Appends.Changes;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>Begins an erasure. Until its last step removes the record, the id takes no write and no recovery.</summary>
-/// <param name="Id">The persistence id.</param>
-/// <param name="IsForOwner">Whether the cluster must own the slice. An earlier cluster only changes a record that it has.</param>
+/// <summary>
+/// A journal step that begins to erase a persistence ID, which means removing it without a trace. It marks the <see cref="IdRecord"/>, so
+/// that writes and recoveries are rejected until the erasure finally removes the record.
+/// </summary>
+/// <param name="Id">The persistence ID.</param>
+/// <param name="IsForOwner">
+/// Whether this cluster must own the persistence ID. If false, the step only marks a record that already exists, as is needed in a former
+/// owner.
+/// </param>
 internal sealed record IdErasure(KeyName Id, bool IsForOwner) : IJournalStep
 {
     public const int Kind = 3;
@@ -14,7 +20,7 @@ internal sealed record IdErasure(KeyName Id, bool IsForOwner) : IJournalStep
 
     public void WriteTo(PackedWriter request) => request.Number(Kind).Bytes(Id.Span).Number(IsForOwner ? 1 : 0);
 
-    /// <summary>It does not read the record, so that a damaged one can be erased too.</summary>
+    /// <summary>Overwrites the record without decoding it, so that a corrupt record can be erased too.</summary>
     public ChangeResult Apply(ChangeScope scope)
     {
         if (IsForOwner && !scope.Owns(Id)) return ChangeResult.OtherCluster;

@@ -2,20 +2,26 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>Removes from a record what its id no longer depends on.</summary>
-/// <param name="Id">The persistence id.</param>
+/// <summary>
+/// A journal step that clears dependencies from a persistence ID's <see cref="IdRecord"/>, so that recoveries no longer require a deleted
+/// snapshot or query earlier clusters that hold nothing for the ID.
+/// </summary>
+/// <param name="Id">The persistence ID.</param>
 /// <param name="CreatedAt">The <see cref="IdRecord.CreatedAt"/> that the sender has read.</param>
 internal sealed record IdRelease(KeyName Id, long CreatedAt) : IJournalStep
 {
     public const int Kind = 2;
 
-    /// <summary>The actor deletes its last snapshot on purpose. This must be the <see cref="IdRecord.DeletedTo"/>, or zero.</summary>
+    /// <summary>
+    /// Clears <see cref="IdRecord.NeedsSnapshot"/> if it equals <see cref="IdRecord.DeletedTo"/>. It is set when the actor deletes its last
+    /// snapshot on purpose, and is otherwise zero.
+    /// </summary>
     public long UnneededAt { get; init; }
 
-    /// <summary>Whether the events in earlier clusters are gone.</summary>
+    /// <summary>Whether the events in earlier clusters have been deleted.</summary>
     public bool HasNoEarlierEvents { get; init; }
 
-    /// <summary>A bit for each earlier cluster whose snapshots are gone.</summary>
+    /// <summary>A bit mask of the earlier clusters whose snapshots have been deleted.</summary>
     public long EmptiedClusters { get; init; }
 
     public static IdRelease Read(ref PackedReader reader, ReadOnlyMemory<byte> request) => new(reader.Name(request), reader.Number())

@@ -7,43 +7,49 @@ using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>The answer of a <see cref="JournalChange"/>. Only the first one can have changed anything.</summary>
+/// <summary>The result of a <see cref="JournalChange"/>. Nothing has changed unless it is <see cref="Done"/>.</summary>
 internal enum ChangeResult : byte
 {
     Done = 0,
 
-    /// <summary>The record or the share is not the one that the sender has read.</summary>
+    /// <summary>The stored state has changed since the sender read it.</summary>
     Outdated = 1,
 
-    /// <summary>This cluster's map gives the slice to another one.</summary>
+    /// <summary>The persistence ID belongs to another cluster.</summary>
     OtherCluster = 2,
 
-    /// <summary>No snapshot replaces the events of a delete.</summary>
+    /// <summary>The snapshot that should replace the deleted events does not exist.</summary>
     NoSnapshot = 3,
 
-    /// <summary>The journal can have no further projection.</summary>
+    /// <summary>The journal already has the maximum number of projections.</summary>
     TooManySlots = 4,
 
-    /// <summary>The copies for projections do not fit. It is sent as a refusal, which clients of all releases understand.</summary>
+    /// <summary>
+    /// There is no space to keep copies of the events for projections. This is sent as a rejection, which clients of all releases
+    /// understand.
+    /// </summary>
     NoRoom = 5,
 }
 
-/// <summary>One kind of <see cref="JournalChange"/>.</summary>
+/// <summary>One operation that a <see cref="JournalChange"/> can carry.</summary>
 internal interface IJournalStep
 {
     /// <summary>Writes the number of the kind, which is stored in the log, and then the fields.</summary>
     void WriteTo(PackedWriter request);
 
-    /// <exception cref="InvalidDataException">A stored value is damaged. All are read before the first change.</exception>
+    /// <exception cref="InvalidDataException">A stored value is corrupt. The index is then unchanged.</exception>
     ChangeResult Apply(ChangeScope scope);
 }
 
 /// <summary>
-/// <see cref="CommandKind.ChangeJournal"/>: changes the record of an id, or what a cluster knows about such records. A transaction could
-/// not do that, because it would compete with the id's appends, and a full store would refuse it. Each step can be repeated.
+/// The request of <see cref="CommandKind.ChangeJournal"/>, which applies one idempotent step to the metadata of an Akka.Persistence
+/// journal: an <see cref="IdRecord"/>, the cluster's <see cref="JournalShare"/> or a <see cref="ProjectionSlot"/>. A transaction is not
+/// used, because it would conflict with concurrent appends, and a full store would reject it.
 /// </summary>
 /// <param name="Keys">The journal.</param>
-/// <param name="ShareId">The <see cref="JournalCluster.Id"/> that the sender expects here. Zero if it knows no map.</param>
+/// <param name="ShareId">
+/// The <see cref="JournalCluster.Id"/> that the sender expects this cluster to have, or zero if the sender has no <see cref="JournalMap"/>.
+/// </param>
 /// <param name="Step">The change.</param>
 internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJournalStep Step)
 {
@@ -54,7 +60,10 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
         "actorquorum: projections still need these events, and the store has no room for their copies; see `aq journal projections`, "
         + "let them catch up or remove them, and delete again");
 
-    /// <summary>How much the copies for projections may grow the store. The leader decides, because quotas are not in the state.</summary>
+    /// <summary>
+    /// How much the events kept for projections may grow the store. The leader sets it, because quotas are not part of the replicated
+    /// state.
+    /// </summary>
     public long RoomBytes { get; private init; } = long.MaxValue;
 
     /// <inheritdoc cref="MapChange.RaftId"/>
@@ -94,7 +103,10 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
         }
     }
 
-    /// <summary>Returns a copy of a command with <see cref="RoomBytes"/> in place of the leader's time, which no step reads.</summary>
+    /// <summary>
+    /// Returns a copy of a command with <see cref="RoomBytes"/> filled in. It overwrites the leader's time, which no step reads, and is
+    /// stored inverted so that it cannot be mistaken for a time.
+    /// </summary>
     public static ReadOnlyMemory<byte> StampRoom(ReadOnlyMemory<byte> command, long roomBytes)
     {
         if (!Command.TryDecode(command, out _, out var request) || request.Length <= 2 * sizeof(long)) return command;

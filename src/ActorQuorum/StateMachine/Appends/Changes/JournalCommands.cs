@@ -8,7 +8,10 @@ using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>The common parts of the commands of a journal.</summary>
+/// <summary>
+/// Decodes and dispatches the state machine commands of the Akka.Persistence journal, such as appending and deleting events.
+/// <see cref="KeyWrites"/> applies them through this class, and <see cref="AccessRules"/> uses it to find the keys that they affect.
+/// </summary>
 internal static class JournalCommands
 {
     private const int DataLoss = 15;
@@ -25,13 +28,16 @@ internal static class JournalCommands
         _ => RecordTrim.Read(request)?.Keys,
     };
 
-    /// <summary>Returns an empty request for one that the members at this level can take for malformed.</summary>
+    /// <summary>
+    /// Returns the request, or an empty (malformed) one if it needs a higher feature level, so that this member rejects it exactly as older
+    /// members do.
+    /// </summary>
     public static ReadOnlyMemory<byte> AtLevel(int level, CommandKind kind, ReadOnlyMemory<byte> request) =>
         kind == CommandKind.ChangeJournal && level < FeatureLevel.Projections && JournalChange.Read(request) is { IsForProjection: true }
             ? default
             : AppendBatch.AtLevel(level, kind, request);
 
-    /// <exception cref="ValueUnavailableException">The index is unchanged.</exception>
+    /// <exception cref="ValueUnavailableException">A needed value is not cached or is corrupt. The index is unchanged.</exception>
     public static WriteOutcome Apply(IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request, long revision, int level)
     {
         Invariant.Check(Command.IsForJournal(kind), $"{kind} is not a command of a journal");

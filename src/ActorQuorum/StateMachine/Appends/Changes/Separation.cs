@@ -1,11 +1,12 @@
 namespace ActorQuorum.StateMachine.Appends;
 
 /// <summary>
-/// Makes a restored cluster a part of another journal, which has the same data and other clusters. The clusters of the original then
-/// refuse each request that is meant for it. A cluster that serves its journal cannot be separated.
+/// A journal step that makes a cluster restored from a backup part of a new, independent journal, by giving it a new ID and a new
+/// <see cref="JournalMap"/>. The original journal's clusters then reject any request that is meant for the copy. The step fails on a
+/// cluster that has not been restored.
 /// </summary>
 /// <param name="FormerId">The <see cref="JournalCluster.Id"/> in the backup.</param>
-/// <param name="Id">The id in the new map.</param>
+/// <param name="Id">This cluster's ID in the new map.</param>
 /// <param name="Map">The new map.</param>
 internal sealed record Separation(long FormerId, long Id, JournalMap Map) : IJournalStep
 {

@@ -3,10 +3,13 @@ using ActorQuorum.StateMachine.Appends.Slots;
 
 namespace ActorQuorum.StateMachine.Appends.Changes;
 
-/// <summary>Stores the slot of a projection, unless it has changed. A full journal accepts that, because it frees kept events.</summary>
-/// <param name="Name">The projection.</param>
-/// <param name="ModifiedAt">The revision that the sender has read, or zero for a new slot.</param>
-/// <param name="Value">It begins with a <see cref="ProjectionSlot"/>.</param>
+/// <summary>
+/// A journal step that creates or updates a <see cref="ProjectionSlot"/> (the stored position of a projection) with a compare-and-swap. It
+/// is accepted even when the store is full, because advancing a slot allows retained events to be freed.
+/// </summary>
+/// <param name="Name">The name of the projection.</param>
+/// <param name="ModifiedAt">The expected modification revision of the slot, or zero for a new slot.</param>
+/// <param name="Value">The new value, which begins with an encoded <see cref="ProjectionSlot"/>.</param>
 internal sealed record SlotChange(KeyName Name, long ModifiedAt, ReadOnlyMemory<byte> Value) : IJournalStep
 {
     public const int Kind = 6;
@@ -23,6 +26,8 @@ internal sealed record SlotChange(KeyName Name, long ModifiedAt, ReadOnlyMemory<
     {
         var keys = new SlotKeys(scope.Keys, Name);
         if ((scope.Find(keys.Slot)?.ModRevision ?? 0) != ModifiedAt) return ChangeResult.Outdated;
+
+        // Each projection has two keys: its slot and its counters.
         if (ModifiedAt == 0 && scope.Index.Count(SlotKeys.GetAll(scope.Keys)) >= 2 * ProjectionSlot.MaxPerJournal)
             return ChangeResult.TooManySlots;
         if (scope.Find(keys.Account) is null) scope.Put(keys.Account, default(SlotAccount).Encode());

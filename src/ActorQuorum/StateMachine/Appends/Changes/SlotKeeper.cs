@@ -5,12 +5,18 @@ using Google.Protobuf;
 namespace ActorQuorum.StateMachine.Appends.Changes;
 
 /// <summary>
-/// Gives each projection a copy of the deleted records that it has not passed. The copy appears in the revision of the delete, so a reader
-/// that looks at the index first, and then at the copies, misses nothing. Recoveries and queries never see the copies.
+/// Retains deleted journal events for the projections that have not processed them yet, according to each <see cref="ProjectionSlot"/>.
+/// <see cref="IdDelete"/> calls it.
 /// </summary>
+/// <remarks>
+/// Each such projection gets its own copy of the event record, up to the slot's size limit. The copy is written in the same revision as the
+/// delete, so a projection that reads the index first and the copies second misses nothing. Recoveries and queries never see the copies.
+/// </remarks>
 internal static class SlotKeeper
 {
-    /// <summary>Returns the keys to write after a delete or a trim, or null. It changes nothing.</summary>
+    /// <summary>
+    /// Returns the copies and counters to write after a delete or a trim, or null if no slot retains events. It changes nothing.
+    /// </summary>
     public static OrderedDictionary<ByteString, byte[]>? Plan(ChangeScope scope, DeleteBatch? batch, RecordTrim? trim)
     {
         if (ReadSlots(scope) is not { } slots) return null;
@@ -25,7 +31,7 @@ internal static class SlotKeeper
                 if (deleted.FindOffset(scope.Index, entry) is not { } offset || !slot.Needs(deleted.Id, offset)) continue;
                 var key = keys.GetKept(offset, deleted.Id, entry.LastSequenceNr);
 
-                // A copy from before a trim has more events.
+                // Keep an existing copy, because one that was made before a trim has more events.
                 if (writes.ContainsKey(key) || scope.Find(key) is not null) continue;
                 if (scope.Find(scope.Keys.Record(deleted.Id, entry.LastSequenceNr)) is not { } record) continue;
                 var keptBytes = account.KeptBytes + SlotAccount.KeyBytes + record.ValueLength;
@@ -40,7 +46,7 @@ internal static class SlotKeeper
         return writes;
     }
 
-    /// <summary>Returns the size of the new copies, less that of the records that go as a whole.</summary>
+    /// <summary>Returns the size of the new copies, minus the size of the records that are deleted entirely.</summary>
     public static long MeasureGrowth(ChangeScope scope, OrderedDictionary<ByteString, byte[]> writes, DeleteBatch? batch)
     {
         var kept = scope.Keys.Key(SlotKeys.KeptLetter);
@@ -55,7 +61,10 @@ internal static class SlotKeeper
         foreach (var (key, value) in writes) scope.Put(key, value);
     }
 
-    /// <summary>An erased id leaves no trace. So only this count tells that an import can repeat events.</summary>
+    /// <summary>
+    /// Increments the erasure counter of each slot. An erased persistence ID leaves no trace, so only this counter tells a projection that
+    /// an import may deliver the same events again.
+    /// </summary>
     public static void CountErasure(ChangeScope scope)
     {
         foreach (var (keys, _, account) in ReadSlots(scope) ?? [])
@@ -89,7 +98,7 @@ internal static class SlotKeeper
             }
             catch (InvalidDataException)
             {
-                // A damaged slot must not stop deletes and erasures. Its projection reports it.
+                // A corrupt slot must not prevent deletes and erasures. Its projection reports the corruption.
             }
         }
 

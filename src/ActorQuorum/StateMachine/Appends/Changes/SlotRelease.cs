@@ -3,10 +3,15 @@ using ActorQuorum.StateMachine.Appends.Slots;
 
 namespace ActorQuorum.StateMachine.Appends.Changes;
 
-/// <summary>Deletes records that were kept for a projection.</summary>
-/// <param name="Name">The projection.</param>
-/// <param name="ModifiedAt">The revision of the slot whose position has passed them, or zero in an erasure.</param>
-/// <param name="Records">Their revisions are not used.</param>
+/// <summary>
+/// A journal step that deletes the copies of deleted events which <see cref="SlotKeeper"/> retained for a projection, once the projection
+/// has processed them or their persistence ID is erased.
+/// </summary>
+/// <param name="Name">The name of the projection.</param>
+/// <param name="ModifiedAt">
+/// The expected modification revision of the projection's slot, or zero to skip that check during an erasure.
+/// </param>
+/// <param name="Records">The event records whose copies are deleted. Their revisions are ignored.</param>
 internal sealed record SlotRelease(KeyName Name, long ModifiedAt, List<IndexEntry> Records) : IJournalStep
 {
     public const int Kind = 7;

@@ -2,16 +2,19 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Appends.Slots;
 
-/// <summary>The slices after the previous item, and the last offset of this cluster that a projection has handled for them.</summary>
+/// <summary>
+/// The last offset in this cluster that a projection has processed for a range of slices (groups of persistence IDs). The range begins
+/// after the previous list item, and ends with <paramref name="LastSlice"/>.
+/// </summary>
 internal readonly record struct PassedSlices(int LastSlice, long Offset);
 
 /// <summary>
-/// Tells a cluster which events a projection still needs, like a replication slot of PostgreSQL. These fields begin the value. The rest
-/// belongs to the programs, and the state machine does not read it.
+/// Tells a cluster which journal events a projection still needs, like a PostgreSQL replication slot, so that deletes retain those events.
+/// These fields are the beginning of the stored value; the rest is client data that the state machine does not read.
 /// </summary>
 /// <param name="Tag">The tag of its events, or null for all.</param>
-/// <param name="MaxKeptBytes">The limit for the deleted events that it holds back. With zero, deletes ignore the slot.</param>
-/// <param name="Passed">Its position, for all slices in their order.</param>
+/// <param name="MaxKeptBytes">The maximum size of the deleted events that are retained. With zero, deletes ignore the slot.</param>
+/// <param name="Passed">The projection's position for all slices, in slice order.</param>
 internal sealed record ProjectionSlot(string? Tag, long MaxKeptBytes, List<PassedSlices> Passed)
 {
     public const int MaxPerJournal = 1024;
@@ -45,13 +48,16 @@ internal sealed record ProjectionSlot(string? Tag, long MaxKeptBytes, List<Passe
     }
 }
 
-/// <summary>The counts of a slot. Only the state machine writes them, so a delete never competes with a change of the slot.</summary>
-/// <param name="KeptBytes">The size of the kept records.</param>
-/// <param name="Losses">How often a needed record did not fit.</param>
-/// <param name="Erasures">How often an erasure has begun.</param>
+/// <summary>
+/// The counters of a <see cref="ProjectionSlot"/>. They have their own key, which only the state machine writes, so that a delete never
+/// conflicts with an update of the slot.
+/// </summary>
+/// <param name="KeptBytes">The size of the retained event records.</param>
+/// <param name="Losses">The number of needed records that exceeded the limit and were not retained.</param>
+/// <param name="Erasures">The number of erasures of persistence IDs that have begun.</param>
 internal readonly record struct SlotAccount(long KeptBytes, long Losses, long Erasures)
 {
-    /// <summary>A kept record counts this much besides its value.</summary>
+    /// <summary>The overhead that is counted for each retained record, in addition to its value.</summary>
     public const int KeyBytes = 256;
 
     /// <summary>An empty value stands for a missing key.</summary>

@@ -4,10 +4,16 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Appends.Slots;
 
-/// <summary>The keys that a journal has for one projection.</summary>
+/// <summary>
+/// Builds the journal keys of one projection: its slot (its stored position), its counters, and the copies of deleted events that are
+/// retained until it has processed them.
+/// </summary>
 internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
 {
-    /// <summary>It follows the journal's data, so a cluster that has only slots counts as empty.</summary>
+    /// <summary>
+    /// The letter that identifies slot keys. It sorts after <see cref="PersistenceKeys.Data"/>, so a cluster that has only slots counts as
+    /// empty.
+    /// </summary>
     public const char Letter = '~';
 
     public const char KeptLetter = 'k';
@@ -23,7 +29,9 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
 
     public static KeyInterval GetAll(PersistenceKeys journal) => PersistenceKeys.WithPrefix(journal.Key(Letter));
 
-    /// <summary>Returns null unless a key in <see cref="GetAll"/> is that of a slot.</summary>
+    /// <summary>
+    /// Parses a key from the range <see cref="GetAll"/>. Returns null if it is not a slot key, for example because it is a counters key.
+    /// </summary>
     public static SlotKeys? FromKey(PersistenceKeys journal, ReadOnlySpan<byte> key) =>
         KeyName.FromKey(key[journal.Ids.Length..]) is { IsValid: true, IsHashed: false } name ? new(journal, name) : null;
 
