@@ -2,7 +2,10 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum;
 
-/// <summary>The state machine's result for a command or a query. It is the same on every node.</summary>
+/// <summary>
+/// The result of a command or query that was passed to <see cref="IQuorumNode"/>, as returned by the replicated state machine. The state
+/// machine is deterministic, so a command has the same result on every node.
+/// </summary>
 /// <param name="Code">Zero for success, otherwise an error code. The key-value store uses gRPC's codes.</param>
 /// <param name="Error">The error message, or null.</param>
 /// <param name="Revision">The revision after the command, or the revision that the query read.</param>

@@ -1,6 +1,9 @@
 namespace ActorQuorum;
 
-/// <summary>The status of a running node, and its low-level requests. For keys and leases, use <c>QuorumNode</c>.</summary>
+/// <summary>
+/// The low-level interface of a running Raft node: it reports the node's status, and submits encoded commands and queries to the replicated
+/// state machine. To work with keys and leases, use <c>QuorumNode</c> instead.
+/// </summary>
 public interface IQuorumNode
 {
     /// <summary>The node's current view of itself and its cluster.</summary>

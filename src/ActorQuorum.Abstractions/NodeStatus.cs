@@ -38,7 +38,10 @@ public sealed partial record NodeStatus
     /// <summary>The size of the log in bytes, on disk or in memory.</summary>
     public long LogSizeBytes { get; init; }
 
-    /// <summary>The bytes that count toward <see cref="StateQuotaBytes"/>. Keys in index files count only if a quota is set.</summary>
+    /// <summary>
+    /// The size in bytes of the data that counts toward <see cref="StateQuotaBytes"/>. Keys in index files (the on-disk part of the key
+    /// index) count only if a quota is configured.
+    /// </summary>
     public long StateSizeBytes { get; init; }
 
     /// <summary>The <see cref="StateSizeBytes"/> at which the key-value store rejects puts.</summary>
@@ -50,14 +53,17 @@ public sealed partial record NodeStatus
     /// <summary>The <see cref="StoreSizeBytes"/> at which the key-value store rejects puts. Null if the disk is the limit.</summary>
     public long? DiskQuotaBytes { get; init; }
 
-    /// <summary>The size of the value files in bytes, including space that has not been reclaimed yet.</summary>
+    /// <summary>The size in bytes of the files that hold large values, including space that has not been reclaimed yet.</summary>
     public long ValueFilesSizeBytes { get; init; }
 
     /// <summary>Whether this node can vote and counts toward a quorum.</summary>
     /// <remarks>A node with a new data directory cannot vote until the other members have accepted it.</remarks>
     public bool CanVote { get; init; }
 
-    /// <summary>The cluster's feature level, as far as this node has applied the log.</summary>
+    /// <summary>
+    /// The cluster's feature level (the version of the commands and file formats that all members understand), as far as this node has
+    /// applied the log.
+    /// </summary>
     /// <remarks>The level rises when all members run a release that supports a higher one. It never falls.</remarks>
     public int FeatureLevel { get; init; }
 
@@ -67,12 +73,15 @@ public sealed partial record NodeStatus
 
     internal MemberTrouble Trouble { get; init; }
 
-    /// <summary>Whether the node has no leader, or cannot follow it. Its watches then fall behind.</summary>
+    /// <summary>Whether the node has no leader, or is an unhealthy follower. In both cases its watches fall behind.</summary>
     internal bool IsCutOff => Leader.IsNone || (Trouble != MemberTrouble.None && Leader != Self.Id);
 
-    /// <summary>How many more voters may fail.</summary>
+    /// <summary>The number of additional voters that can fail before the cluster loses its quorum.</summary>
     internal int SpareVoters { get; init; }
 
-    /// <summary>The node that this status describes. A program's wrapper passes the status on, and so keeps the node's watches.</summary>
+    /// <summary>
+    /// The node that produced this status. An application's own wrapper around <see cref="IQuorumNode"/> passes the status through, so the
+    /// wrapped node can still be found and used for watches.
+    /// </summary>
     internal object? Origin { get; init; }
 }

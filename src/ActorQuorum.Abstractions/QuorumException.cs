@@ -69,7 +69,9 @@ public enum QuorumError
     /// <summary>The cluster already has the maximum number of members. Nothing was changed.</summary>
     TooManyMembers,
 
-    /// <summary>The leader or another reachable member has no processor with this name. Nothing was changed.</summary>
+    /// <summary>
+    /// The leader or another reachable member has no processor (an application's command handler) with this name. Nothing was changed.
+    /// </summary>
     UnknownProcessor,
 
     /// <summary>The processor threw an exception or exceeded a limit, so its changes were discarded.</summary>
@@ -85,7 +87,10 @@ public enum QuorumError
     UpgradeNeeded,
 }
 
-/// <summary>Where to look for the cause of a failed request. <see cref="QuorumError"/> says whether it can be retried.</summary>
+/// <summary>
+/// Classifies a failed request for diagnostics: connectivity, quorum or permissions. To decide whether to retry, use
+/// <see cref="QuorumError"/>.
+/// </summary>
 public enum FailureCause
 {
     /// <summary>None of the causes below.</summary>
@@ -130,7 +135,7 @@ public sealed class QuorumException : Exception
     /// <summary>Distinguishes a connection failure, a lost quorum and a missing permission, for diagnostics.</summary>
     public FailureCause Cause { get; internal init; }
 
-    /// <summary>Whether the request had no effect, and is worth repeating after a pause.</summary>
+    /// <summary>Whether the request had no effect and may succeed if it is retried after a delay.</summary>
     internal bool IsTemporary =>
         Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable or QuorumError.TimedOut or QuorumError.Overloaded;
 

@@ -1,5 +1,6 @@
 namespace ActorQuorum.Commands;
 
+/// <summary>Who sent a command or query, which determines how its permissions are checked.</summary>
 internal enum CallerKind
 {
     Anonymous = 0,
@@ -10,7 +11,10 @@ internal enum CallerKind
     Process = 2,
 }
 
-/// <summary>The sender of a command or query. The default value is an anonymous client.</summary>
+/// <summary>
+/// The sender of a command or query. It is encoded in the <see cref="Command"/>, so that the state machine can check permissions. The
+/// default value is an anonymous client.
+/// </summary>
 /// <param name="Kind">The kind of sender.</param>
 /// <param name="User">The user's name, or null.</param>
 /// <param name="CredentialRevision">

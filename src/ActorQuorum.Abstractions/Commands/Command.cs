@@ -4,7 +4,11 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Commands;
 
-/// <summary>The kind of a command or query. The numbers are stored in the log and sent between nodes.</summary>
+/// <summary>
+/// The kind of a command (a write that is replicated through the Raft log) or a query (a read). Each member's comment names its payload.
+/// The numbers are stored in the log and sent between nodes, so they must never change.
+/// </summary>
+/// <remarks>Several kinds belong to journals, which are Akka.Persistence event stores kept in the key-value store.</remarks>
 internal enum CommandKind : byte
 {
     /// <summary>A command: etcd's PutRequest.</summary>
@@ -22,7 +26,7 @@ internal enum CommandKind : byte
     /// <summary>A command: etcd's CompactionRequest.</summary>
     Compact = 5,
 
-    /// <summary>A command: a processor's name and its payload.</summary>
+    /// <summary>A command: the name of a processor (an application's command handler that runs on the leader) and its input.</summary>
     Process = 6,
 
     /// <summary>A command: etcd's LeaseGrantRequest with an id.</summary>
@@ -42,25 +46,25 @@ internal enum CommandKind : byte
     /// <summary>A command proposed by the leader: etcd's AlarmRequest, for an alarm that is raised and cleared automatically.</summary>
     ClusterAlarm = 12,
 
-    /// <summary>A command that a restore, <c>solo</c> or <c>recover</c> writes into the log.</summary>
+    /// <summary>A command that advances the revision. A restore, <c>aq solo</c> or <c>aq recover</c> writes it into the log.</summary>
     SkipRevisions = 13,
 
-    /// <summary>A command proposed by the leader: the remaining time of leases, for later leaders.</summary>
+    /// <summary>A command proposed by the leader: a checkpoint of the leases' remaining TTLs, for use by later leaders.</summary>
     LeaseTimes = 14,
 
     /// <summary>A command proposed by the leader: which write sessions and idempotency keys have expired.</summary>
     ForgetWrites = 15,
 
-    /// <summary>An operator's command: the values that no member has any more.</summary>
+    /// <summary>An operator's command: discards values of which no member has an intact copy.</summary>
     GiveUpValues = 16,
 
-    /// <summary>A command: the events of many persistence ids, for one journal.</summary>
+    /// <summary>A command: appends the events of many persistence IDs to one journal.</summary>
     Append = 17,
 
     /// <summary>A command proposed by the leader: etcd's CompactionRequest, for the keys of all journals.</summary>
     CompactJournals = 18,
 
-    /// <summary>A command: records of one persistence id, and their index entries.</summary>
+    /// <summary>A command: deletes stored event records of one persistence ID, and their index entries.</summary>
     DeleteEvents = 19,
 
     /// <summary>A query that only the leader can answer: etcd's LeaseKeepAliveRequest.</summary>
@@ -78,16 +82,18 @@ internal enum CommandKind : byte
     /// <summary>A query that only checks whether the caller may renew a lease: etcd's LeaseKeepAliveRequest.</summary>
     LeaseAccess = 24,
 
-    /// <summary>A command: the first events of one record.</summary>
+    /// <summary>A command: deletes the first events from a stored record that holds several events.</summary>
     TrimEvents = 25,
 
-    /// <summary>A command proposed by the leader: etcd's CompactionRequest with the compacted revision, to compact one more.</summary>
+    /// <summary>
+    /// A command proposed by the leader: etcd's CompactionRequest with the current compaction revision, to compact one revision further.
+    /// </summary>
     CompactPast = 26,
 
-    /// <summary>A command that a node forms: puts of its callers, each with its own revision.</summary>
+    /// <summary>A command: several callers' puts that a node has batched. Each put gets its own revision.</summary>
     PutBatch = 27,
 
-    /// <summary>A command: this cluster's share of a journal that has several clusters.</summary>
+    /// <summary>A command: sets which slices (hash partitions) of a sharded journal this cluster owns.</summary>
     MapJournal = 28,
 
     /// <summary>A command: removes the deleted keys of all journals from the members' files.</summary>
@@ -96,20 +102,29 @@ internal enum CommandKind : byte
     /// <summary>A query for a hash of the keys at a revision: etcd's HashKVRequest.</summary>
     HashKV = 30,
 
-    /// <summary>A command: the state of another cluster that a delete of events or snapshots relies on.</summary>
+    /// <summary>
+    /// A command for a sharded journal: records the state of another cluster on which a deletion of events or snapshots relies.
+    /// </summary>
     NoteDelete = 31,
 
-    /// <summary>A command: the record of a persistence id, or what a cluster knows about such records.</summary>
+    /// <summary>
+    /// A command for a sharded journal: changes the metadata of a persistence ID, or what this cluster knows about such metadata.
+    /// </summary>
     ChangeJournal = 32,
 
-    /// <summary>A command that the leader forms: commands of processors, with what their handlers wrote and answered.</summary>
+    /// <summary>
+    /// A command proposed by the leader: a batch of processor calls, with the writes and results that their handlers produced.
+    /// </summary>
     Outcomes = 33,
 }
 
 /// <summary>
-/// Encodes commands and queries: a format byte, a kind byte, the user (if any), and the etcd request exactly as the client sent it.
-/// The format byte identifies the kind of caller.
+/// Encodes and decodes the commands and queries of the key-value state machine, as they are stored in the Raft log and sent between nodes.
 /// </summary>
+/// <remarks>
+/// The layout is a format byte (which identifies the <see cref="CallerKind"/>), a <see cref="CommandKind"/> byte, the user (if any), and
+/// the etcd request exactly as the client sent it.
+/// </remarks>
 internal static class Command
 {
     /// <summary>The size of the format and kind bytes. A request buffer must reserve this much space before the client's message.</summary>
@@ -124,7 +139,10 @@ internal static class Command
     public static ReadOnlyMemory<byte> AddPrefix(byte[] buffer, CommandKind kind, in Caller caller = default) =>
         Prepend(buffer.AsMemory(PrefixBytes), kind, caller);
 
-    /// <summary>Writes the prefix into the message's <see cref="Headroom"/>. A user's name needs additional space.</summary>
+    /// <summary>
+    /// Writes the prefix into the free bytes before the message (see <see cref="Headroom"/>). The prefix is longer if it includes a user
+    /// name.
+    /// </summary>
     public static ReadOnlyMemory<byte> Prepend(ReadOnlyMemory<byte> message, CommandKind kind, in Caller caller)
     {
         if (caller.Kind == CallerKind.User) return PrependUser(message, kind, caller);
@@ -145,7 +163,7 @@ internal static class Command
     public static ReadOnlyMemory<byte> Encode(CommandKind kind, ReadOnlySpan<byte> request, in Caller caller) =>
         AddPrefix([0, 0, .. request], kind, caller);
 
-    /// <summary>Whether a query can only be answered by the leader, because no other node knows the remaining time of a lease.</summary>
+    /// <summary>Whether only the leader can serve a query, because no other node knows the remaining TTL of a lease.</summary>
     public static bool IsForLeader(ReadOnlyMemory<byte> query) =>
         query.Length >= PrefixBytes && (CommandKind)query.Span[1] is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive;
 
@@ -158,7 +176,10 @@ internal static class Command
     public static bool TryDecode(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request) =>
         TryDecode(command, out kind, out request, out _);
 
-    /// <summary>Splits a command into its parts, and skips its envelope. Returns false if the prefix is malformed or unknown.</summary>
+    /// <summary>
+    /// Splits a command into its parts, skipping its <see cref="WriteEnvelope"/> if it has one. Returns false if the prefix is malformed or
+    /// unknown.
+    /// </summary>
     public static bool TryDecode(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request, out Caller caller)
     {
         (kind, request, caller) = (default, default, default);

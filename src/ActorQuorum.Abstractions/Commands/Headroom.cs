@@ -3,13 +3,15 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.Commands;
 
 /// <summary>
-/// A request gets headers on its way to the log: its caller, its idempotency key and its number. Free bytes at the start of its array let
-/// each step add its header without copying the request.
+/// Prepends headers to a request without copying it, by using free bytes at the start of its array (like the headroom of a network packet
+/// buffer). On its way to the Raft log, a request gets up to three headers: its caller, its idempotency key and its sequence number.
 /// </summary>
 internal static class Headroom
 {
-    /// <summary>Returns room for a header, followed by the content. The content is copied only if too few bytes precede it.</summary>
-    /// <param name="content">Nothing else may use the bytes before it in its array.</param>
+    /// <summary>
+    /// Returns a buffer with space for a header, followed by the content. The content is copied only if too few bytes precede it.
+    /// </summary>
+    /// <param name="content">The content. The bytes before it in its array are overwritten, so they must be unused.</param>
     /// <param name="headerBytes">The size of the header, which the caller must fill completely.</param>
     public static Memory<byte> Extend(ReadOnlyMemory<byte> content, int headerBytes) =>
         MemoryMarshal.TryGetArray(content, out var part) && part.Offset >= headerBytes

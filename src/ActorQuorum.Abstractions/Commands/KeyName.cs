@@ -2,7 +2,11 @@ using System.Security.Cryptography;
 
 namespace ActorQuorum.Commands;
 
-/// <summary>A persistence id or a tag as part of a key. No name is a prefix of another, and none is longer than 65 bytes.</summary>
+/// <summary>A persistence ID or an event tag, encoded for use as one segment of a journal's keys.</summary>
+/// <remarks>
+/// A text of up to 64 bytes is encoded as a length byte followed by the text, and a longer text as 0xff followed by its SHA-256 hash. The
+/// encoding is therefore prefix-free, so that a range read for one name never includes another, and takes at most 65 bytes.
+/// </remarks>
 internal readonly struct KeyName
 {
     public const int MaxBytes = 1 + MaxPlainBytes;
@@ -28,7 +32,7 @@ internal readonly struct KeyName
         }
     }
 
-    /// <summary>Whether the name is the hash of a long text. The value must then hold the text.</summary>
+    /// <summary>Whether the name is the hash of a long text, in which case the text itself must be stored in the key's value.</summary>
     public bool IsHashed => Span[0] == HashMarker;
 
     /// <summary>The text, or null if the name is hashed.</summary>
@@ -40,7 +44,7 @@ internal readonly struct KeyName
         return new(bytes.Length <= MaxPlainBytes ? (byte[])[(byte)bytes.Length, .. bytes] : [HashMarker, .. SHA256.HashData(bytes)]);
     }
 
-    /// <summary>Returns the name with which the rest of a key begins.</summary>
+    /// <summary>Parses the name at the start of <paramref name="rest"/>, which is the unread part of a key.</summary>
     public static KeyName AtStartOf(ReadOnlyMemory<byte> rest) =>
         new(rest[..(1 + (rest.Span[0] == HashMarker ? SHA256.HashSizeInBytes : rest.Span[0]))]);
 

@@ -3,7 +3,10 @@ using System.Text;
 
 namespace ActorQuorum.Commands;
 
-/// <summary>Encodes any string without loss: as UTF-8, or as 0xff and UTF-16 if it contains a lone surrogate.</summary>
+/// <summary>
+/// Encodes any .NET string without loss, such as a persistence ID in a <see cref="KeyName"/>. A string is encoded as UTF-8, unless it
+/// contains a lone surrogate, which UTF-8 cannot represent. It is then encoded as 0xff followed by big-endian UTF-16.
+/// </summary>
 internal static class PackedText
 {
     /// <summary>This byte never occurs in UTF-8.</summary>

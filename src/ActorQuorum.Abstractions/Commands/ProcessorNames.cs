@@ -2,7 +2,10 @@ using System.Text;
 
 namespace ActorQuorum.Commands;
 
-/// <summary>The rules for a processor's name, and the codes of the errors that concern a processor.</summary>
+/// <summary>
+/// Validates the name of a processor (an application's command handler that runs on the leader), and defines the error codes of processor
+/// calls.
+/// </summary>
 internal static class ProcessorNames
 {
     public const int MaxLength = 64;

@@ -3,9 +3,13 @@ using System.Buffers.Binary;
 namespace ActorQuorum.Commands;
 
 /// <summary>
-/// The number and the key by which the cluster recognizes a retry. Each is written before the command, after a format byte and the
-/// command's kind. The number comes first.
+/// The optional headers of a command that let the cluster deduplicate retries: a sequence number in the sender's write session, and an
+/// idempotency key chosen by the caller.
 /// </summary>
+/// <remarks>
+/// The layout is the number header, the key header, and then the <see cref="Command"/>. Each header starts with its own format byte and a
+/// copy of the command's kind byte.
+/// </remarks>
 /// <param name="Number">The number in a write session, or null.</param>
 /// <param name="Key">The caller's idempotency key, or empty.</param>
 internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemory<byte> Key)
@@ -40,7 +44,9 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
         return wrapped;
     }
 
-    /// <summary>Like <see cref="AddNumber"/>, but uses the command's <see cref="Headroom"/>.</summary>
+    /// <summary>
+    /// Like <see cref="AddNumber"/>, but avoids a copy by writing into the free bytes before the command (see <see cref="Headroom"/>).
+    /// </summary>
     public static ReadOnlyMemory<byte> PrependNumber(ReadOnlyMemory<byte> command, in WriteNumber number)
     {
         var wrapped = Headroom.Extend(command, NumberBytes);
@@ -58,7 +64,9 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
         return wrapped;
     }
 
-    /// <summary>Like <see cref="AddKey"/>, but uses the command's <see cref="Headroom"/>.</summary>
+    /// <summary>
+    /// Like <see cref="AddKey"/>, but avoids a copy by writing into the free bytes before the command (see <see cref="Headroom"/>).
+    /// </summary>
     public static ReadOnlyMemory<byte> PrependKey(ReadOnlyMemory<byte> command, ReadOnlySpan<byte> key)
     {
         var wrapped = Headroom.Extend(command, KeyPrefixBytes + key.Length);
@@ -70,7 +78,10 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
         return wrapped;
     }
 
-    /// <summary>Reads the envelope, and returns the command within. A malformed part is not removed, so decoding fails later.</summary>
+    /// <summary>
+    /// Parses the headers, and returns the wrapped command in <paramref name="inner"/>. A malformed header is left in place, so that
+    /// decoding the command fails later.
+    /// </summary>
     public static WriteEnvelope Open(ReadOnlyMemory<byte> command, out ReadOnlyMemory<byte> inner)
     {
         inner = command;
@@ -90,7 +101,9 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
         return new(number, key);
     }
 
-    /// <summary>Returns the number of a command if it is a put or a batch of puts in the given session of a node.</summary>
+    /// <summary>
+    /// Returns the sequence number of a command if it is a put or a batch of puts from the given node session, and null otherwise.
+    /// </summary>
     public static long? FindPutNumber(ReadOnlySpan<byte> command, long session) =>
         command is [NodeNumberFormat, (byte)CommandKind.Put or (byte)CommandKind.PutBatch, .. var rest]
         && WriteNumber.TryRead(rest, out var write) && write.Session == session

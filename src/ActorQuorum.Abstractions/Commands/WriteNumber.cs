@@ -2,13 +2,18 @@ using System.Buffers.Binary;
 
 namespace ActorQuorum.Commands;
 
-/// <summary>Identifies one write of a write session. All its retries carry the same value (dissertation §6.3).</summary>
+/// <summary>
+/// Identifies one write in a write session, which is the numbered sequence of one sender's writes. All retries of the write carry the same
+/// value, so that the cluster applies it only once (client sessions, Raft dissertation §6.3).
+/// </summary>
 /// <param name="Session">A random id that the sender has chosen.</param>
 /// <param name="Number">The write's number within the session.</param>
-/// <param name="Floor">The lowest number for which the sender still waits. The results of lower numbers are dropped.</param>
+/// <param name="Floor">
+/// The lowest number for which the sender still awaits a response. The cluster discards the cached results of lower numbers.
+/// </param>
 /// <param name="Since">
-/// A log index that was committed before the first attempt. If the cluster has forgotten no result after this index, a write that it
-/// does not know was never applied. A session therefore needs no separate entry to open it.
+/// A log index that was committed before the first attempt. If the cluster has expired no result after this index, then a write for which
+/// it has no result was never applied. A session therefore needs no log entry to register it.
 /// </param>
 internal readonly record struct WriteNumber(long Session, long Number, long Floor, long Since)
 {

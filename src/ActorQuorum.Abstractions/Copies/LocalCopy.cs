@@ -16,7 +16,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     /// <summary>The default limit for the size of the keys and values: 64 MiB.</summary>
     public const long DefaultMaxBytes = 64 << 20;
 
-    /// <summary>The memory of an entry besides its key and value.</summary>
+    /// <summary>The estimated memory overhead of an entry, in addition to its key and value.</summary>
     private const int EntryBytes = 200;
 
     private static readonly TimeSpan s_maxPauseAfterRefusal = TimeSpan.FromSeconds(10);
@@ -26,7 +26,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     /// <summary>A longer gap between two ticks means that the process was paused, or its thread pool blocked.</summary>
     private static readonly TimeSpan s_maxTickGap = TimeSpan.FromSeconds(4);
 
-    /// <summary>A watch that has lasted this long is followed by a read without a pause.</summary>
+    /// <summary>If a watch has lasted this long before it is interrupted, the keys are reloaded without backoff.</summary>
     private static readonly TimeSpan s_steadyWatch = TimeSpan.FromSeconds(1);
 
     private static readonly ImmutableSortedDictionary<Bytes, StoreEntry> s_empty = ImmutableSortedDictionary.Create<Bytes, StoreEntry>(
@@ -126,7 +126,9 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         await _following.AnyContext();
     }
 
-    /// <summary>Reads all keys again, and returns the state after that. A copy that is not current returns its state at once.</summary>
+    /// <summary>
+    /// Forces a reload of all keys, and returns the resulting state. If the copy is stale, returns its state immediately.
+    /// </summary>
     internal async Task<LocalCopyState> ReadAgainAsync()
     {
         var state = _current;
@@ -165,7 +167,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
             MarkStale(problem);
             previous?.NextRead.TrySetResult();
 
-            // A watch that fails at once must not make the copy read all keys without a pause.
+            // Back off, so that a watch that keeps failing immediately does not reload all keys in a tight loop.
             var pauses = problem is null || (!wasWatching && IsOutage(problem)) ? inOutage : afterRefusal;
             var steadyAfter = pauses == inOutage ? s_steadyWatch : s_maxPauseAfterRefusal;
             if (wasWatching && _time.GetElapsedTime(_readAt) > steadyAfter) pauses.Reset();
@@ -176,7 +178,10 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         _current.Replaced.SetResult();
     }
 
-    /// <summary>After a gap, the watch is interrupted. The ticks count again when the next read has succeeded.</summary>
+    /// <summary>
+    /// Detects process pauses. After a missed tick it cancels the watch to force a reload, and the copy is reported as stale until that
+    /// reload succeeds.
+    /// </summary>
     private void OnTick()
     {
         if (!HasMissedTicks) Volatile.Write(ref _tickedAt, _time.GetTimestamp());
@@ -187,7 +192,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     {
         var replaced = _store.Gateway.Stay?.Ended ?? CancellationToken.None;
 
-        // A response that was delayed on its way is already old. A second slow response is accepted, because the link may just be slow.
+        // A slow response may already be outdated, so read again. A second slow response is accepted, because the link may just be slow.
         if (!await TryReadAsync(s_maxResponseAge).AnyContext()) await TryReadAsync(TimeSpan.MaxValue).AnyContext();
         _readAt = _time.GetTimestamp();
         attempt.HasRead = true;
@@ -244,7 +249,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     /// <summary>One read of all keys, and the watch that follows it.</summary>
     private sealed class Attempt
     {
-        /// <summary>Ends the watch. It is not disposed, because it holds only memory.</summary>
+        /// <summary>Cancels the watch. The source is never disposed, because it holds only memory.</summary>
         public CancellationTokenSource Ended { get; } = new();
 
         /// <summary>Completes when the read of the next attempt has ended.</summary>
@@ -252,7 +257,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
 
         public bool HasRead { get; set; }
 
-        /// <summary>Whether a caller has asked for a new read. The copy stays current meanwhile.</summary>
+        /// <summary>Whether a caller has forced a reload, during which the copy is still reported as current.</summary>
         public bool IsReplaced { get; set; }
     }
 }

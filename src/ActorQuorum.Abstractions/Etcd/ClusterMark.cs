@@ -2,9 +2,15 @@ using System.Globalization;
 
 namespace ActorQuorum.Etcd;
 
-/// <summary>Identifies a cluster and its history. A client sends it with each call, and nodes of other clusters refuse the call.</summary>
-/// <param name="Id">The cluster id. Two clusters that were founded from the same files have the same one.</param>
-/// <param name="Founding">The hash of the founders' data directories, or zero if the node does not know it or does not tell it.</param>
+/// <summary>
+/// Identifies a cluster more precisely than its ID alone. A client sends this value as gRPC metadata with each call, so that a node of a
+/// different cluster rejects the call.
+/// </summary>
+/// <param name="Id">The cluster ID. Two clusters that were bootstrapped from the same configuration files have the same ID.</param>
+/// <param name="Founding">
+/// The bootstrap ID, which is a hash that identifies the initial members' data directories. Zero if the node does not know it or does not
+/// report it.
+/// </param>
 internal readonly record struct ClusterMark(ulong Id, ulong Founding)
 {
     public const string Header = "actorquorum-cluster";
@@ -23,7 +29,7 @@ internal readonly record struct ClusterMark(ulong Id, ulong Founding)
         return true;
     }
 
-    /// <summary>Whether both marks can belong to the same cluster.</summary>
+    /// <summary>Whether both values can identify the same cluster. An unknown (zero) bootstrap ID matches any other.</summary>
     public bool Fits(ClusterMark other) => Id == other.Id && (Founding == other.Founding || Founding == 0 || other.Founding == 0);
 
     public override string ToString() => $"{Id:x16}-{Founding:x16}";

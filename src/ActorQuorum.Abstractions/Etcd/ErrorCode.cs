@@ -1,6 +1,9 @@
 namespace ActorQuorum.Etcd;
 
-/// <summary>The meaning of an error's text. The statuses of gRPC are too coarse for a client's decisions.</summary>
+/// <summary>
+/// The kind of a server error, which <see cref="EtcdErrors"/> derives from the error message. Clients use it to decide whether to retry,
+/// fail over or log in again, because gRPC status codes are too coarse for that.
+/// </summary>
 internal enum ErrorCode
 {
     Other,
@@ -13,10 +16,10 @@ internal enum ErrorCode
     NoCluster,
     OtherCluster,
 
-    /// <summary>A write may have taken effect.</summary>
+    /// <summary>An internal server error. If the request was a write, it may have taken effect.</summary>
     Internal,
 
-    /// <summary>A write has succeeded, but its answer was too large to keep.</summary>
+    /// <summary>A write succeeded, but its response was too large to cache for a retry.</summary>
     TookEffect,
     SessionExpired,
     NeedsUpgrade,
@@ -33,7 +36,7 @@ internal enum ErrorCode
     NoUser,
     OldToken,
 
-    /// <summary>Any other error that etcd does not have.</summary>
+    /// <summary>Any other error that is specific to ActorQuorum and has no equivalent in etcd.</summary>
     NotOfEtcd,
     Starting,
     IndexDamaged,

@@ -1,12 +1,15 @@
 namespace ActorQuorum.Etcd;
 
-/// <summary>The error messages that a client must recognize. Other code decides by their <see cref="ErrorCode"/>.</summary>
+/// <summary>
+/// The server error messages that clients must recognize, and their mapping to an <see cref="ErrorCode"/>. As in etcd, errors are
+/// identified by their text, and this class keeps that text matching in one place.
+/// </summary>
 internal static class EtcdErrors
 {
-    /// <summary>The trailer that explains one of etcd's fixed messages, in UTF-8.</summary>
+    /// <summary>The gRPC trailer that adds a detailed reason, in UTF-8, to one of etcd's fixed messages.</summary>
     public const string ReasonTrailer = "actorquorum-reason-bin";
 
-    /// <summary>A reason for a timeout, which does not mean that the quorum is lost.</summary>
+    /// <summary>The reason given for a timeout that is caused by local corruption rather than by a lost quorum.</summary>
     public const string IndexDamaged = "the key index on this member's disk is damaged";
 
     public const string Compacted = "etcdserver: mvcc: required revision has been compacted";
@@ -21,7 +24,7 @@ internal static class EtcdErrors
     public const string OldCredentials = "etcdserver: revision of auth store is old";
     public const string BadToken = "etcdserver: invalid auth token";
 
-    /// <summary>The start of each message that reports a successful write without its answer.</summary>
+    /// <summary>The start of each message that reports a successful write whose response is not available.</summary>
     public const string TookEffect = "actorquorum: the request took effect";
 
     public const string SessionExpired =
@@ -33,10 +36,12 @@ internal static class EtcdErrors
 
     public const string TooManyKeys = "actorquorum: the cluster holds too many idempotency keys; retry when older ones have expired";
 
-    /// <summary>Follows a member's name in each message that reports the progress of its start.</summary>
+    /// <summary>Follows the member's name in each message that reports a member's startup progress.</summary>
     public const string Starting = " is starting: ";
 
-    /// <summary>The first row that fits counts. "server stopped" has no row, because it can follow an accepted write.</summary>
+    /// <summary>
+    /// The first matching row wins. "server stopped" is deliberately absent, because it can be returned after a write was accepted.
+    /// </summary>
     private static readonly (string Text, ErrorCode Code)[] s_table =
     [
         (NoLeader, ErrorCode.NoLeader), ("etcdserver: leader changed", ErrorCode.NoLeader),
@@ -51,7 +56,7 @@ internal static class EtcdErrors
         ("actorquorum: ", ErrorCode.NotOfEtcd), (Starting, ErrorCode.Starting), (IndexDamaged, ErrorCode.IndexDamaged),
     ];
 
-    /// <summary>Looks only at the start of a message, because a user's text can follow.</summary>
+    /// <summary>Classifies a message by its prefix only, because the rest can contain user-supplied text.</summary>
     public static ErrorCode Read(string? message)
     {
         foreach (var (text, code) in message is null ? [] : s_table)
@@ -60,7 +65,10 @@ internal static class EtcdErrors
         return ErrorCode.Other;
     }
 
-    /// <summary>Searches a message that names its source first, or lists several errors. Never repeat a write because of it.</summary>
+    /// <summary>
+    /// Whether one of the errors occurs anywhere in a message, such as one that starts with its source or lists several errors. The match
+    /// can be a false positive, so never use it to decide to retry a write.
+    /// </summary>
     public static bool Mentions(string? message, params ErrorCode[] codes) =>
         Array.Exists(s_table, row => codes.Contains(row.Code) && message?.Contains(row.Text, StringComparison.Ordinal) == true);
 

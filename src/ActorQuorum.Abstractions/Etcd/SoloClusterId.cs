@@ -1,10 +1,14 @@
 namespace ActorQuorum.Etcd;
 
 /// <summary>
-/// Marks the ID of a cluster that <c>solo</c> has split off from a cluster with a quorum. Its former peers are meant to continue, whereas
-/// a restore, <c>recover</c> and a <c>solo</c> without a quorum replace them. The mark is part of the ID because every response carries the
-/// ID, whichever release sends it.
+/// Creates and recognizes the ID of a single-member cluster that the <c>aq solo</c> command has split off from a cluster that still has a
+/// quorum. Such an ID ends in a fixed 24-bit suffix.
 /// </summary>
+/// <remarks>
+/// The distinction matters because the original cluster keeps running after such a split, whereas a restore, <c>aq recover</c>, or <c>aq
+/// solo</c> without a quorum replaces the original cluster. The marker is part of the ID because every response of every release carries
+/// the ID.
+/// </remarks>
 internal static class SoloClusterId
 {
     private const ulong Mask = 0xFF_FFFF;

@@ -1,6 +1,8 @@
 namespace ActorQuorum;
 
-/// <summary>The result of erasing a persistence ID.</summary>
+/// <summary>
+/// The result of erasing a persistence ID, which permanently removes an actor's events and snapshots from the Akka.Persistence journal.
+/// </summary>
 public sealed record ErasedId
 {
     internal ErasedId()
@@ -16,7 +18,10 @@ public sealed record ErasedId
     /// <summary>The names of the clusters that may have stored data for the persistence ID.</summary>
     public IReadOnlyList<string> Clusters { get; internal init; } = [];
 
-    /// <summary>When the persistence ID had been erased from all of these clusters. Their earlier backups can still contain it.</summary>
+    /// <summary>
+    /// The time by which the persistence ID had been erased from all <see cref="Clusters"/>. Backups taken before this time can still
+    /// contain it.
+    /// </summary>
     public DateTimeOffset ErasedAt { get; internal init; }
 
     /// <summary>Whether the call waited until the erased data had been removed from every member's files.</summary>

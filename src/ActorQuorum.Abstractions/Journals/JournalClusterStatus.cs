@@ -1,6 +1,9 @@
 namespace ActorQuorum;
 
-/// <summary>The status of one of the clusters over which a journal is sharded.</summary>
+/// <summary>
+/// The status of one of the clusters over which an Akka.Persistence journal is sharded. The journal is divided into 1,024 slices (hash
+/// partitions of the persistence IDs), and each slice is written to one cluster.
+/// </summary>
 public sealed record JournalClusterStatus
 {
     internal JournalClusterStatus()

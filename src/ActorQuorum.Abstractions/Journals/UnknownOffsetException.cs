@@ -31,9 +31,11 @@ public sealed class UnknownOffsetException : Exception
     /// </remarks>
     public string? ResumeText { get; internal init; }
 
-    /// <summary>Whether the cluster has only later events, as after the restore of a backup that had none.</summary>
+    /// <summary>
+    /// Whether the offset lies before all of the cluster's events, as it does after restoring a backup that contained no events.
+    /// </summary>
     internal bool PrecedesAllEvents { get; init; }
 
-    /// <summary>The number of the cluster that lacks its part of the offset.</summary>
+    /// <summary>In a journal on several clusters, the number of the cluster that rejected its component of the offset.</summary>
     internal int Cluster { get; init; }
 }

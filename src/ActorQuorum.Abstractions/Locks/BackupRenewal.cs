@@ -3,12 +3,22 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// Renews a lease from a thread of its own, but only while the usual renewal is overdue because the thread pool is busy. A lease says that
-/// its holder can work, so this ends when the pool has stopped completing work for too long.
+/// The fallback with which <see cref="RenewedLease"/> survives thread pool starvation: it sends keep-alives from a dedicated thread while
+/// the regular keep-alive, which runs on the pool, is overdue.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>When the regular keep-alive is overdue, queue a probe work item on the pool.</item>
+/// <item>If the probe runs within 20 ms, the pool is not the cause, so only check again later.</item>
+/// <item>Otherwise, send a keep-alive without using the pool.</item>
+/// </list>
+/// A lease signals that its holder can still work, so the lease stops using this fallback when <see cref="IsPoolHung"/> is true.
+/// </remarks>
 internal sealed class BackupRenewal : IDisposable
 {
-    /// <summary>A request needs the pool about ten times, so a pool that takes this long for one item is too slow.</summary>
+    /// <summary>
+    /// A request runs about ten work items on the pool, so a pool that delays each item by this much is too slow for keep-alives.
+    /// </summary>
     private static readonly TimeSpan s_maxPoolDelay = TimeSpan.FromMilliseconds(20);
 
     private readonly Action<Action<bool>> _renew;
@@ -21,8 +31,10 @@ internal sealed class BackupRenewal : IDisposable
     private long _poolRenewedAt;
 
     /// <param name="urgentTime">A clock whose timers need no pool thread.</param>
-    /// <param name="maxStall">For how long the lease is renewed while the pool completes no work.</param>
-    /// <param name="renew">Makes one attempt, and reports its result. If it succeeds, it calls <see cref="StepInAfter"/>.</param>
+    /// <param name="maxStall">How long the lease is kept alive while the pool completes no work.</param>
+    /// <param name="renew">
+    /// Sends one keep-alive and reports whether it succeeded. On success, it must also call <see cref="StepInAfter"/>.
+    /// </param>
     public BackupRenewal(TimeProvider urgentTime, TimeSpan maxStall, Action<Action<bool>> renew)
     {
         _renew = renew;
@@ -33,7 +45,10 @@ internal sealed class BackupRenewal : IDisposable
         _poolTested = urgentTime.CreateTimer(_ => StepIn(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>The pool is measured first, because that starts its sampling long before the result matters.</summary>
+    /// <summary>
+    /// Whether the pool has neither completed work nor renewed the lease for longer than the stall limit. The stall is measured first,
+    /// because measuring starts the sampling, which must begin long before its result is needed.
+    /// </summary>
     public bool IsPoolHung() =>
         Scheduler.MeasurePoolStall() > _maxStall && _time.GetElapsedTime(Volatile.Read(ref _poolRenewedAt)) > _maxStall;
 

@@ -7,19 +7,23 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// A contender for a lock or an election. The candidate whose key was created first holds the lock or is the leader. Each of the others
-/// waits for its predecessor's key to be deleted, so a release wakes only one client.
+/// One entry in the queue of a lock or an election, which is either waiting or holding the lock. This type also builds the etcd requests
+/// that <see cref="CandidateQueue"/> and the lock and election services send.
 /// </summary>
+/// <remarks>
+/// This is etcd's lock recipe. Each waiter creates a leased key under NAME/, and the key with the lowest create revision holds the lock (or
+/// is the leader). Every other waiter watches its predecessor's key, so that a release wakes only one client.
+/// </remarks>
 /// <param name="Name">The name of the lock or the election.</param>
-/// <param name="Key">The candidate's key. It is deleted when the client's lease expires or is revoked.</param>
+/// <param name="Key">The waiter's key. It is deleted when the client's lease expires or is revoked.</param>
 /// <param name="CreateRevision">The revision that created the key. It increases with each new holder.</param>
 internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRevision)
 {
     private const byte Separator = (byte)'/';
 
     /// <summary>
-    /// Builds the key NAME/LEASE, with the lease id in hexadecimal. This matches etcd's Go client, so both can compete for the same
-    /// lock. Candidates that share a lease append a <see cref="CandidateKey.CreateEnding">different ending</see>.
+    /// Builds the key NAME/LEASE, with the lease ID in hexadecimal. This matches etcd's Go client, so both can compete for the same lock.
+    /// Waiters that share a lease each append a different suffix from <see cref="CandidateKey.CreateEnding"/>.
     /// </summary>
     public static ByteString CreateKey(ByteString name, long lease, string ending = "")
     {
@@ -29,9 +33,7 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
 
     public static KeyInterval AllKeys(ByteString name) => new(Concat(name, Separator), Concat(name, Separator + 1));
 
-    /// <summary>
-    /// Builds a transaction that adds a candidate and reads its position in the queue. An existing key is left unchanged.
-    /// </summary>
+    /// <summary>Builds a transaction that adds a waiter and reads its position in the queue. An existing key is left unchanged.</summary>
     public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value) => new()
     {
         Compare = { CreatedAt(key, 0) },
@@ -40,8 +42,8 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     };
 
     /// <summary>
-    /// Like <see cref="Join"/> for a new key, but fails if another key was created after <paramref name="revision"/>. It then reads the
-    /// newest keys.
+    /// Like <see cref="Join"/> for a new key, but the transaction fails if any key under the name was created after
+    /// <paramref name="revision"/>. On failure it reads the two newest keys.
     /// </summary>
     public static TxnRequest JoinIfNoneNewer(ByteString name, ByteString key, long lease, ByteString value, long revision)
     {
@@ -65,7 +67,9 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     };
 
     /// <summary>Builds a transaction that changes the key's value, unless the key has since been deleted or re-created.</summary>
-    /// <remarks>The key keeps its current lease if it would not count as a candidate with the new one.</remarks>
+    /// <remarks>
+    /// The key keeps its current lease if attaching <paramref name="lease"/> would stop it from being recognized as a waiter's key.
+    /// </remarks>
     public static TxnRequest Change(ByteString key, long createRevision, long lease, ByteString value) => new()
     {
         Compare = { CreatedAt(key, createRevision) },
@@ -80,7 +84,7 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     /// <summary>Selects the key that was created first.</summary>
     public static RangeRequest First(ByteString name) => Select(name, RangeRequest.Types.SortOrder.Ascend, limit: 1);
 
-    /// <summary>Builds a transaction that succeeds if this candidate is the holder, and deletes its key otherwise.</summary>
+    /// <summary>Builds a transaction that succeeds if this waiter is the holder, and deletes its key otherwise.</summary>
     public TxnRequest LeaveUnlessFirst(long lease)
     {
         var all = First(Name);
@@ -95,7 +99,7 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
         };
     }
 
-    /// <summary>Selects this candidate's key and the key created before it, which may not belong to a candidate.</summary>
+    /// <summary>Selects this waiter's key and the key created before it, which may be an unrelated key rather than a waiter's.</summary>
     public RangeRequest QueryPosition()
     {
         var request = LastTwoKeys(Name);
@@ -103,9 +107,10 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
         return request;
     }
 
+    /// <summary>Parses this waiter's position in the queue.</summary>
     /// <param name="answer">The response to <see cref="QueryPosition"/>, or the range in the response to <see cref="Join"/>.</param>
-    /// <param name="predecessor">The predecessor's key, or null if this candidate is first.</param>
-    /// <returns>Whether this candidate's key exists.</returns>
+    /// <param name="predecessor">The predecessor's key, or null if this waiter is first.</param>
+    /// <returns>Whether this waiter's key exists.</returns>
     public bool TryReadPosition(RangeResponse answer, out ByteString? predecessor)
     {
         predecessor = answer.Kvs.Count > 1 ? answer.Kvs[1].Key : null;
@@ -114,7 +119,9 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
 
     private static byte[] Concat(ByteString name, byte separator) => [.. name.Span, separator];
 
-    /// <summary>Omits the values, because a candidate keeps the response for as long as it waits.</summary>
+    /// <summary>
+    /// Selects the two newest keys. The values are omitted, because a waiter keeps the response in memory while it waits.
+    /// </summary>
     private static RangeRequest LastTwoKeys(ByteString name)
     {
         var request = Select(name, RangeRequest.Types.SortOrder.Descend, limit: 2);

@@ -5,12 +5,25 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
 
-/// <summary>The queue of candidates for a lock or an election. Each candidate watches only its own key and its predecessor's.</summary>
+/// <summary>
+/// The lock queue: the first-in, first-out queue of waiters behind an exclusive lock or an election, implemented with etcd's lock recipe.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>A waiter joins by creating a leased key under NAME/. Keys are ordered by their create revision.</item>
+/// <item>If no older waiter exists, the waiter holds the lock.</item>
+/// <item>Otherwise it watches only its predecessor's key and its own, so that a release wakes a single waiter.</item>
+/// <item>When either key is deleted, it reads its position again, because the predecessor may have left without ever holding the
+/// lock.</item>
+/// </list>
+/// </remarks>
 internal sealed class CandidateQueue(QuorumStore store)
 {
     private readonly CandidateSearch _search = new(store);
 
-    /// <summary>Adds a candidate, or returns the existing one. If the call is cancelled, the candidate may still be added.</summary>
+    /// <summary>
+    /// Adds a waiter, or returns the existing waiter with this key. If the call is cancelled, the waiter may still be added.
+    /// </summary>
     public async Task<JoinedCandidate> JoinAsync(
         ByteString name, ByteString key, long lease, ByteString value, CancellationToken cancellationToken)
     {
@@ -19,8 +32,8 @@ internal sealed class CandidateQueue(QuorumStore store)
         return JoinedCandidate.Read(name, key, value, response, revision);
     }
 
-    /// <summary>Waits until a candidate is first.</summary>
-    /// <returns>The store's revision at that time; null if the candidate's key was deleted.</returns>
+    /// <summary>Waits until a waiter is first in the queue.</summary>
+    /// <returns>The store's revision at that time, or null if the waiter's key was deleted.</returns>
     public async Task<long?> WaitAsync(JoinedCandidate joined, CancellationToken cancellationToken)
     {
         var candidate = joined.Candidate;
@@ -33,7 +46,7 @@ internal sealed class CandidateQueue(QuorumStore store)
             if (!candidate.TryReadPosition(joined.Position!, out var predecessor)) return null;
             if (predecessor is null) return joined.Revision;
 
-            // Ending the watches takes a while, so the next holder does not wait for it.
+            // Closing the watches takes time, so it happens in the background, where it does not delay the new holder.
             var watches = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             try
             {
@@ -64,7 +77,7 @@ internal sealed class CandidateQueue(QuorumStore store)
         }
         catch (CompactedException)
         {
-            // The watch may have missed a delete. That is harmless, because the caller reads the candidate's position again.
+            // The watch may have missed a delete. That is harmless, because the caller reads the waiter's position again.
         }
     }
 

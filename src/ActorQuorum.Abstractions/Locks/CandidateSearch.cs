@@ -6,18 +6,21 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
 
-/// <summary>Finds candidates among the other keys below NAME/. It reads all those keys only if one of them is in the way.</summary>
+/// <summary>
+/// Finds the waiters of a lock or an election for <see cref="CandidateQueue"/> when unrelated keys, such as application data, share the
+/// prefix NAME/. A read of the oldest or the preceding key normally suffices, so the range is scanned only if that key is not a waiter's.
+/// </summary>
 internal sealed class CandidateSearch(QuorumStore store)
 {
     public const int PageKeys = 1000;
 
     private static readonly Pager s_pager = new(PageKeys, PageBytes: 1 << 20);
 
-    /// <summary>Returns the range that has all candidates. A lease id starts with a minus sign or a hexadecimal digit.</summary>
+    /// <summary>Returns the key range that contains all waiters. A lease ID starts with a minus sign or a hexadecimal digit.</summary>
     public static KeyInterval GetKeys(ByteString name) => new(Concat(name, "/-"u8).Memory, Concat(name, "/g"u8).Memory);
 
     /// <summary>Finds the holder of a lock, or the leader of an election.</summary>
-    /// <returns>The first candidate; the oldest key of any kind if there is no candidate; the revision of the read.</returns>
+    /// <returns>The first waiter; the oldest unrelated key if there is no waiter; and the revision of the read.</returns>
     public async Task<(KeyValue? First, KeyValue? OtherKey, long Revision)> FindFirstAsync(
         ByteString name, CancellationToken cancellationToken)
     {
@@ -29,14 +32,15 @@ internal sealed class CandidateSearch(QuorumStore store)
             var (first, _) = await ScanAsync(name, long.MaxValue, cancellationToken).AnyContext();
             if (first is null) return (null, oldest, revision);
 
-            // The earlier candidates have left since the first read. Among later ones, the scan can miss the oldest.
+            // All waiters that existed at the first read have left. A paged scan can miss the oldest of those that joined since, so start
+            // over.
             if (first.CreateRevision > revision) continue;
             (found, revision) = await store.RangeAsync(new RangeRequest { Key = first.Key }, cancellationToken).AnyContext();
             if (found.Kvs is [var current] && current.CreateRevision == first.CreateRevision) return (current, null, revision);
         }
     }
 
-    /// <summary>Corrects a position whose predecessor is not a candidate.</summary>
+    /// <summary>If the predecessor in a waiter's position is an unrelated key, replaces it with the nearest older waiter.</summary>
     public async Task<JoinedCandidate> SkipOtherKeysAsync(JoinedCandidate joined, CancellationToken cancellationToken)
     {
         var candidate = joined.Candidate;
@@ -46,15 +50,15 @@ internal sealed class CandidateSearch(QuorumStore store)
         var (_, predecessor) = await ScanAsync(candidate.Name, candidate.CreateRevision - 1, cancellationToken).AnyContext();
         if (predecessor is not null) return joined with { Position = new() { Kvs = { own, predecessor } } };
 
-        // The candidate's own key may have been deleted during the scan.
+        // The waiter's own key may have been deleted during the scan.
         var request = new RangeRequest { Key = candidate.Key, KeysOnly = true };
         var (position, revision) = await store.RangeAsync(request, cancellationToken).AnyContext();
         return joined with { Position = position, Revision = revision };
     }
 
     /// <summary>
-    /// Visits the candidates that joined up to a past revision, and returns the revision of the first page. The pages need no common
-    /// revision, because such candidates can only leave.
+    /// Visits the waiters that joined at or before a past revision, and returns the revision of the first page. The pages need not be read
+    /// at one revision, because that set of waiters can only shrink.
     /// </summary>
     public async Task<long> VisitAsync(ByteString name, long revision, Action<KeyValue> visit, CancellationToken cancellationToken)
     {
@@ -77,7 +81,7 @@ internal sealed class CandidateSearch(QuorumStore store)
         }
     }
 
-    /// <summary>Finds the oldest and the newest candidate that joined up to a revision.</summary>
+    /// <summary>Finds the oldest and the newest waiter that joined at or before a revision.</summary>
     private async Task<(KeyValue? Oldest, KeyValue? Newest)> ScanAsync(ByteString name, long revision, CancellationToken cancellationToken)
     {
         KeyValue? oldest = null, newest = null;

@@ -8,15 +8,19 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// The keys of the locks that are held with one lease. A lock is lost if its key is deleted or removed from the lease. A watch reports
-/// this at once. All keys are also checked after each renewal, because watches are limited and can fall silent.
+/// Detects the loss of keys that this process holds with one lease, such as lock keys. A key is lost when it is deleted or detached from
+/// the lease. Used by <see cref="LockSession"/> and <see cref="LeasedKey"/>.
 /// </summary>
+/// <remarks>
+/// A watch on each key reports a loss immediately. In addition, the lease's keys are polled after each keep-alive, because the number of
+/// watches is limited and a watch can stall.
+/// </remarks>
 internal sealed class HeldKeys
 {
     /// <summary>Each watch costs a read when it begins, and memory in the node.</summary>
     public const int MaxWatches = 32;
 
-    // Most locks are released sooner, and need no watch.
+    // Most locks are released within this time, and therefore never need a watch.
     private static readonly TimeSpan s_watchDelay = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan s_checkTimeout = TimeSpan.FromSeconds(2);
 
@@ -51,6 +55,7 @@ internal sealed class HeldKeys
         }
     }
 
+    /// <summary>Stops monitoring a key.</summary>
     /// <returns>The key's callback, or null if the key was already removed.</returns>
     public Action? Remove(ByteString key)
     {
@@ -102,7 +107,7 @@ internal sealed class HeldKeys
         }
     }
 
-    /// <returns>False if the watch ended first.</returns>
+    /// <returns>True if the key is lost, or false if the watch ended first.</returns>
     private async Task<bool> WaitForLossAsync(ByteString key, CancellationToken stop)
     {
         var (found, revision) = await _store.RangeAsync(new RangeRequest { Key = key, KeysOnly = true }, stop).AnyContext();

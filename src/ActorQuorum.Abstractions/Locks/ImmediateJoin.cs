@@ -4,17 +4,21 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
 
-/// <summary>
-/// Joins a queue for a caller that does not wait, but only if there is a free place. Otherwise refused callers would be in each other's
-/// way until they have left again, and nobody would get a free lock.
-/// </summary>
+/// <summary>Implements a try-lock with a zero timeout: it joins the lock queue only if a slot is free.</summary>
+/// <remarks>
+/// If every caller joined and then left on failure, the keys of the failed callers would block each other, and under contention nobody
+/// would acquire a free lock. This class therefore counts the free slots first, and claims the last slot with a transaction that fails if
+/// another waiter has joined since.
+/// </remarks>
 internal sealed class ImmediateJoin(QuorumStore store, CandidateQueue queue)
 {
     private const int MaxRaces = 8;
 
     private readonly CandidateSearch _search = new(store);
 
-    /// <summary>Returns null if there is no free place. The queue's usual rules still decide whether a candidate holds the lock.</summary>
+    /// <summary>
+    /// Joins the queue, or returns null if no slot is free. The caller must still check whether the new waiter holds the lock.
+    /// </summary>
     public async Task<JoinedCandidate?> TryAsync(
         ByteString name, ByteString key, long lease, ByteString value, LockSharing sharing, CancellationToken cancellationToken)
     {
@@ -24,12 +28,12 @@ internal sealed class ImmediateJoin(QuorumStore store, CandidateQueue queue)
             if (places <= 0) return null;
             if (places > 1 || sharing.IsReader) break;
 
-            // Only one of those who have seen the last place may join.
+            // Several callers may have seen the last free slot, but only one of them may join.
             var request = Candidate.JoinIfNoneNewer(name, key, lease, value, revision);
             var (response, joinedAt) = await store.CommitAsync(request, cancellationToken).AnyContext();
             if (response.Succeeded) return JoinedCandidate.Read(name, key, value, response, joinedAt);
 
-            // Data and other locks below the name also fail the condition.
+            // Unrelated keys under the name also fail the condition. In that case, join unconditionally.
             if (!response.Responses[0].ResponseRange.Kvs.Any(other => CandidateKey.Matches(name, other))) break;
             if (sharing == LockSharing.None) return null;
         }

@@ -3,11 +3,11 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
 
-/// <summary>The result of joining the queue.</summary>
-/// <param name="Candidate">The candidate.</param>
-/// <param name="HasOtherValue">Whether the candidate was already in the queue with a different value.</param>
+/// <summary>The result of adding a waiter to the queue of a lock or an election (see <see cref="CandidateQueue"/>).</summary>
+/// <param name="Candidate">The waiter.</param>
+/// <param name="HasOtherValue">Whether the waiter was already in the queue with a different value.</param>
 /// <param name="Revision">The store's revision after the join.</param>
-/// <param name="Position">The candidate's position at that revision, or null if the candidate was already in the queue.</param>
+/// <param name="Position">The waiter's key and its predecessor's at that revision, or null if the waiter was already in the queue.</param>
 internal sealed record JoinedCandidate(Candidate Candidate, bool HasOtherValue, long Revision, RangeResponse? Position)
 {
     public bool IsFirst => Position is not null && Candidate.TryReadPosition(Position, out var predecessor) && predecessor is null;

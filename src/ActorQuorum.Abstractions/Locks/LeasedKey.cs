@@ -3,24 +3,30 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Locks;
 
-/// <summary>Keeps a key in the store while this process lives. It stores the key again if the key is deleted or its lease lost.</summary>
-/// <remarks>The key says that the process can work, so its lease is not renewed while the thread pool hangs.</remarks>
+/// <summary>
+/// Maintains an ephemeral key, such as a service registration, for as long as this process runs. It attaches the key to a lease, keeps the
+/// lease alive, and re-creates the key if the key is deleted or the lease is lost.
+/// </summary>
+/// <remarks>The key signals that the process can do work, so its lease is not renewed while the thread pool is hung.</remarks>
 internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeSpan timeToLive, TimeProvider time)
 {
     public Action? Stored { get; init; }
 
-    /// <summary>Says whether the process can still do the work that the key announces. Otherwise the lease is not renewed.</summary>
+    /// <summary>A health check. While it returns false, the lease is not renewed, so the key expires.</summary>
     public Func<bool> CanWork { get; init; } = static () => true;
 
     public Action? Lost { get; init; }
 
-    /// <summary>Reports a failed attempt, unless the previous one had the same kind of error.</summary>
+    /// <summary>Called when an attempt fails, unless the previous attempt failed with the same kind of error.</summary>
     public Action<QuorumException>? Failed { get; init; }
 
-    /// <summary>Runs at the stop if the key is in the store, before its lease is revoked.</summary>
+    /// <summary>Called during shutdown if the key is in the store, before its lease is revoked.</summary>
     public Func<Task>? LeavingAsync { get; init; }
 
-    /// <summary>Gets each lease once the key is stored, and a token for their loss. At the stop, the key stays until this ends.</summary>
+    /// <summary>
+    /// Optional work that starts each time the key has been stored. It receives the lease ID, and a token that is cancelled when the key or
+    /// the lease is lost. During shutdown, the key is kept until this work completes.
+    /// </summary>
     public Func<long, CancellationToken, Task>? WorkAsync { get; init; }
 
     public async Task KeepAsync(CancellationToken stop)
@@ -48,7 +54,7 @@ internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeS
         }
     }
 
-    /// <summary>Returns when the key or its lease is lost, or at the stop. The next lease takes over the same key.</summary>
+    /// <summary>Stores the key with a new lease, and returns when the key or the lease is lost, or on shutdown.</summary>
     private async Task HoldAsync(CancellationToken stop)
     {
         await using var lease = await RenewedLease.GrantAsync(store.Leases, timeToLive, time, maxStall: TimeSpan.Zero).AnyContext();

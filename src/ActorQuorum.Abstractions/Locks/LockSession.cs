@@ -6,9 +6,13 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// A lease, and the keys of the locks that this process holds or is waiting for. A request whose outcome is unknown can leave a stray key
-/// on the lease. Because such a request can take effect at any later time, the session keeps deleting stray keys until the lease ends.
+/// The lease that the locks of a <see cref="QuorumLocks"/> instance share (like a session in etcd's concurrency package), and the keys of
+/// the locks that are held or awaited with it.
 /// </summary>
+/// <remarks>
+/// A request with an unknown outcome can leave an orphaned key on the lease, which would block the lock's queue. Such a request can take
+/// effect at any later time, so the session keeps deleting orphaned keys in the background until the lease ends.
+/// </remarks>
 internal sealed class LockSession : IAsyncDisposable
 {
     private readonly QuorumStore _store;
@@ -105,7 +109,8 @@ internal sealed class LockSession : IAsyncDisposable
         }
     }
 
-    /// <summary>Deletes a candidate's key without throwing, unless no other key is older. Returns false if the key stays.</summary>
+    /// <summary>Deletes a waiter's key, without throwing, unless it is the oldest key in the queue.</summary>
+    /// <returns>False if the waiter is first and therefore keeps its key.</returns>
     public async Task<bool> LeaveUnlessFirstAsync(Candidate candidate)
     {
         if (!Lease.IsValid) return true;

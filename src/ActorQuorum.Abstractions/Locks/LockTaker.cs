@@ -5,12 +5,24 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
 
-/// <summary>Takes a candidate through the queue of a lock. It leaves no key behind when it fails or gives up.</summary>
+/// <summary>
+/// Acquires a lock, read lock or semaphore slot for <see cref="QuorumLocks"/>, and removes the waiter's key if the acquisition fails, times
+/// out or is cancelled.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Create a unique key in the lock queue, attached to the lease of the current <see cref="LockSession"/>.</item>
+/// <item>Unless the lock is granted immediately, wait in <see cref="CandidateQueue"/> (exclusive locks) or <see cref="SharedQueue"/>
+/// (readers and semaphores).</item>
+/// <item>On a timeout, leave the queue, unless the waiter has reached its head in the meantime.</item>
+/// <item>If the key or the lease is lost while waiting, start again with a new key.</item>
+/// </list>
+/// </remarks>
 internal sealed class LockTaker(QuorumStore store, QuorumLockOptions options, Func<Task<LockSession>> getSession)
 {
     private const int MaxAttempts = 3;
 
-    /// <summary>An attempt that has failed within this time is repeated even if the caller does not want to wait.</summary>
+    /// <summary>An attempt with an unknown outcome is retried within this time, even if the caller's own timeout is shorter.</summary>
     private static readonly TimeSpan s_quickAttempt = TimeSpan.FromSeconds(5);
 
     private readonly CandidateQueue _queue = new(store);
@@ -25,7 +37,7 @@ internal sealed class LockTaker(QuorumStore store, QuorumLockOptions options, Fu
         Acquired,
         TimedOut,
 
-        /// <summary>The candidate's key was deleted, or its lease was lost.</summary>
+        /// <summary>The waiter's key was deleted, or its lease was lost.</summary>
         Lost,
     }
 
@@ -62,6 +74,8 @@ internal sealed class LockTaker(QuorumStore store, QuorumLockOptions options, Fu
             cancellationToken.ThrowIfCancellationRequested();
             var session = await getSession().WaitAsync(cancellationToken).AnyContext();
             var number = Interlocked.Increment(ref _lastNumber);
+
+            // The first key of the aq command has no suffix, because scripts expect NAME/LEASE.
             var ending = options.Command is not null && number == 1 ? "" : CandidateKey.CreateEnding(number, sharing);
             var key = Candidate.CreateKey(bytes, session.Lease.Id, ending);
             if (!session.TryAdd(key)) continue;
@@ -86,8 +100,8 @@ internal sealed class LockTaker(QuorumStore store, QuorumLockOptions options, Fu
     }
 
     /// <summary>
-    /// Returns false if the candidate has become the holder instead. With many short waits, each would otherwise end behind a candidate
-    /// that is leaving, and nobody would get the lock.
+    /// Leaves the queue after a timeout, or returns false if the waiter has become the holder in the meantime. Without this check, many
+    /// short waits could each time out behind a waiter that is already leaving, so that nobody would acquire the lock.
     /// </summary>
     private async Task<bool> LeaveUnlessFirstAsync(LockSession session, Candidate candidate, CancellationToken cancellationToken)
     {
@@ -110,7 +124,9 @@ internal sealed class LockTaker(QuorumStore store, QuorumLockOptions options, Fu
         }
     }
 
-    /// <summary>A caller does not wait through an outage for the removal of its key, which continues in the background.</summary>
+    /// <summary>
+    /// Waits a limited time for a key's removal, so that an outage does not block the caller. The removal continues in the background.
+    /// </summary>
     private async Task WaitBrieflyAsync(Task leaving, CancellationToken cancellationToken)
     {
         await leaving.WaitAsync(store.Leases.LeaveTimeout, options.Time, cancellationToken)
@@ -118,7 +134,9 @@ internal sealed class LockTaker(QuorumStore store, QuorumLockOptions options, Fu
         cancellationToken.ThrowIfCancellationRequested();
     }
 
-    /// <summary>Adds a candidate. Returns null if its lease no longer exists, or if it cannot wait and there is no place.</summary>
+    /// <summary>
+    /// Adds a waiter to the queue. Returns null if the lease no longer exists, or if the timeout is zero and no slot is free.
+    /// </summary>
     private async Task<JoinedCandidate?> JoinAsync(
         LockSession session, ByteString name, ByteString key, LockSharing sharing, TimeSpan wait, CancellationToken cancellationToken)
     {
@@ -191,7 +209,7 @@ internal sealed class LockTaker(QuorumStore store, QuorumLockOptions options, Fu
             }
             catch (QuorumException e) when (e.IsTemporary)
             {
-                // The candidate keeps its position as long as the lease is alive, so retry.
+                // The waiter keeps its position as long as the lease is alive, so retry.
                 joined = joined with { Position = null };
                 await Task.Delay((retries ??= Backoff.Patient()).Next(), options.Time, stop.Token)
                     .AnyContext(ConfigureAwaitOptions.SuppressThrowing);

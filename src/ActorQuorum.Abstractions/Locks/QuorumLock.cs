@@ -3,7 +3,9 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
 
-/// <summary>A lock that this process holds.</summary>
+/// <summary>
+/// A distributed lock, read lock or semaphore slot that this process has acquired from <see cref="QuorumLocks"/>. Dispose it to release it.
+/// </summary>
 /// <remarks>
 /// A paused process can resume and still believe that it holds the lock. Send the <see cref="FencingToken"/> with each write to the
 /// protected resource, and have the resource reject any token that is lower than the highest it has seen.
@@ -30,7 +32,10 @@ public sealed class QuorumLock : IAsyncDisposable
     public string Name { get; }
 
     /// <summary>The fencing token: the revision at which this holder joined the lock's queue. It is higher for each new holder.</summary>
-    /// <remarks>Holders of a semaphore or a read lock get their tokens in the order of arrival, so those tokens cannot fence.</remarks>
+    /// <remarks>
+    /// A semaphore or a read lock has several holders at once, whose tokens only reflect their order of arrival. Do not use those tokens
+    /// for fencing.
+    /// </remarks>
     public long FencingToken { get; }
 
     /// <summary>

@@ -26,8 +26,8 @@ public sealed record QuorumLockOptions
     } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The holder name shown on the web page and by <c>aq lock</c>, up to 256 characters long. The default is the machine name and the
-    /// process ID.
+    /// The holder name shown on the node's web page and by the <c>aq lock</c> command, up to 256 characters long. The default is the
+    /// machine name and the process ID.
     /// </summary>
     public string Holder
     {
@@ -51,12 +51,15 @@ public sealed record QuorumLockOptions
             : throw new ArgumentOutOfRangeException(nameof(value), value, "MaxStall must be between zero and 1 day.");
     } = DefaultMaxStall;
 
-    /// <summary>The arguments of <c>aq</c>, which have no such limits. Its first key is NAME/LEASE, as scripts expect.</summary>
+    /// <summary>
+    /// The TTL and key value that the <c>aq</c> command line passes. They override <see cref="TimeToLive"/> and <see cref="Holder"/>
+    /// without their limits, and make the first lock key NAME/LEASE, as scripts expect.
+    /// </summary>
     internal (TimeSpan TimeToLive, string? Value)? Command { get; init; }
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 
-    /// <summary>In a simulated process, replaces the defaults that describe the real one.</summary>
+    /// <summary>In a simulation, returns options with the simulated clock and process name. Otherwise returns this instance.</summary>
     internal QuorumLockOptions ForCurrentProcess() => Scheduler.ProcessName is { } name
         ? this with { Time = Scheduler.Time, Holder = Holder == s_defaultHolder ? name : Holder }
         : this;

@@ -72,8 +72,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     public async Task<QuorumLock> AcquireReadAsync(string name, CancellationToken cancellationToken = default) =>
         (await TryAcquireReadAsync(name, Timeout.InfiniteTimeSpan, cancellationToken).AnyContext())!;
 
-    /// <summary>Like <see cref="AcquireReadAsync"/>, but waits for a limited time.</summary>
     /// <inheritdoc cref="TryAcquireAsync(string, TimeSpan, CancellationToken)"/>
+    /// <summary>Tries to acquire a read lock within the specified time. See <see cref="AcquireReadAsync"/>.</summary>
     public Task<QuorumLock?> TryAcquireReadAsync(string name, TimeSpan wait = default, CancellationToken cancellationToken = default) =>
         TryAcquireAsync(name, LockSharing.AmongReaders, wait, cancellationToken);
 

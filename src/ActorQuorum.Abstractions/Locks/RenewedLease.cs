@@ -5,9 +5,20 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// A lease that is renewed until it is disposed. The TTL is measured from when the last successful request was sent, so this process
-/// stops relying on the lease before the cluster expires it, even if the connection is down. Its deadlines need no pool thread.
+/// The client side of a lease: it sends keep-alives until it is disposed, and notifies its owner before the lease can expire. Locks and
+/// other leased keys are built on it.
 /// </summary>
+/// <remarks>
+/// The TTL is measured from when the last successful request was sent, so that this process stops relying on the lease before the cluster
+/// expires it, even if the connection is down.
+/// <list type="number">
+/// <item>A keep-alive is sent after a third of the TTL, and at least every 2 seconds.</item>
+/// <item>If thread pool starvation delays it, <see cref="BackupRenewal"/> sends one from a dedicated thread.</item>
+/// <item>After two thirds of the TTL without a renewal, <see cref="AtRisk"/> is cancelled, so that work can stop in time.</item>
+/// <item>After 90% of the TTL, <see cref="Lost"/> is cancelled, and the lease is never renewed again.</item>
+/// </list>
+/// The timers for these deadlines do not depend on the thread pool.
+/// </remarks>
 internal sealed class RenewedLease : IAsyncDisposable
 {
     public const string Gone = "its lease has expired or was revoked";
@@ -15,6 +26,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     private const string NoResponse = "no response to keep-alives";
     private const string Hung = "the thread pool of this process is blocked, and has made no progress for longer than MaxStall. "
         + "If it runs long jobs, start them with TaskCreationOptions.LongRunning, or raise MaxStall";
+
+    /// <summary>This and the other <c>...After</c> constants are fractions of the TTL.</summary>
     private const double RenewAfter = 1.0 / 3;
     private const double AtRiskAfter = 2.0 / 3;
     private const double OverdueAfterIntervals = 1.25;
@@ -60,7 +73,8 @@ internal sealed class RenewedLease : IAsyncDisposable
             _lost.Token.UnsafeRegister(static backup => ((BackupRenewal)backup!).Dispose(), _backup);
         }
 
-        // A restored cluster has the lease too, but other holders may have had its locks since the backup.
+        // Treat the lease as lost when the client switches clusters. A restored cluster still has the lease, but other processes may have
+        // held its locks since the backup.
         var replacement = _replaced.UnsafeRegister(static self => _ = ((RenewedLease)self!).LoseAsync(ClusterStay.EndReason), this);
         _lost.Token.UnsafeRegister(_ => replacement.Unregister(), null);
         SetTimers();
@@ -70,10 +84,10 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// <summary>Raised after each renewal on the thread pool, by one thread at a time.</summary>
     public event Action? Renewed;
 
-    /// <summary>Raised when the <see cref="Deadlines"/> have moved, also by a renewal without the pool.</summary>
+    /// <summary>Raised after each renewal, on the thread pool or not, because it moves the <see cref="Deadlines"/>.</summary>
     public event Action? Extended;
 
-    /// <summary>Raised after each renewal without the pool. A handler may block its thread.</summary>
+    /// <summary>Raised after each fallback renewal that bypassed the thread pool. A handler may block its thread.</summary>
     public event Action? Bridged;
 
     public long Id { get; }
@@ -165,17 +179,21 @@ internal sealed class RenewedLease : IAsyncDisposable
     public CancellationTokenRegistration CancelWhenLost(CancellationTokenSource source) =>
         _lost.Token.UnsafeRegister(source => Signal((CancellationTokenSource)source!), source);
 
-    /// <summary>Cancels a holder's token before it returns. The callbacks run on another thread.</summary>
+    /// <summary>
+    /// Cancels a lock holder's token, and returns only once the token is in the cancelled state. Its callbacks run on another thread.
+    /// </summary>
     public void SignalNow(CancellationTokenSource source)
     {
         if (source.IsCancellationRequested) return;
         Signal(source);
 
-        // CancelAsync marks the token at once, but leaves its callbacks, and so all linked tokens, to the pool.
+        // CancelAsync is only the fallback, because it leaves the callbacks, and therefore all linked tokens, to the thread pool.
         if (!SpinWait.SpinUntil(() => source.IsCancellationRequested, s_maxSignalWait)) _ = source.SignalAsync();
     }
 
-    /// <summary>Runs a callback like those of a holder's token, so that it needs no pool and cannot delay or fail the caller.</summary>
+    /// <summary>
+    /// Runs a callback on the threads that cancel the holders' tokens, so that it needs no pool thread and cannot delay or fail the caller.
+    /// </summary>
     public void Notify(Action callback)
     {
         var source = new CancellationTokenSource();
@@ -233,7 +251,10 @@ internal sealed class RenewedLease : IAsyncDisposable
         }
     }
 
-    /// <summary>During a disposal, each token must be marked before the revocation lets the next holder in.</summary>
+    /// <summary>
+    /// Cancels a token on a dedicated thread. During disposal it uses <c>CancelAsync</c> instead, which marks the token synchronously,
+    /// because that must happen before the revocation lets the next holder acquire the lock.
+    /// </summary>
     private void Signal(CancellationTokenSource source)
     {
         if (IsInRealTime && !_isDisposing) UrgentThreads.Run(() => CancelUnlessDisposed(source));

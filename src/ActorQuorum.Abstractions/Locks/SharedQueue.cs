@@ -4,37 +4,50 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
 
-/// <summary>How a candidate shares a name with those that joined before it. Later ones never matter, so waiting is fair.</summary>
-/// <param name="MaxHolders">The most holders that the candidate allows, including itself.</param>
-/// <param name="IsReader">Whether earlier readers are not in its way.</param>
+/// <summary>
+/// The sharing mode of a lock request: exclusive, reader, or semaphore with a number of slots. Only earlier waiters can block a request, so
+/// waiting is fair.
+/// </summary>
+/// <param name="MaxHolders">The maximum number of concurrent holders that the waiter allows, including itself.</param>
+/// <param name="IsReader">Whether the waiter is a reader, which other readers do not block.</param>
 internal sealed record LockSharing(int MaxHolders, bool IsReader)
 {
     public static LockSharing None { get; } = new(MaxHolders: 1, IsReader: false);
 
     public static LockSharing AmongReaders { get; } = new(MaxHolders: 1, IsReader: true);
 
-    /// <summary>Whether an earlier candidate is in the way.</summary>
+    /// <summary>Whether the earlier waiter with this key counts against the limit.</summary>
     public bool IsBlockedBy(ByteString key) => !IsReader || !CandidateKey.IsOfReader(key.Span);
 
-    /// <summary>The lowest limit of all applies, so no holder ever has more company than it has allowed.</summary>
+    /// <summary>
+    /// Returns the number of free slots, given the keys of the blocking waiters. The lowest limit among them applies, so that no holder
+    /// ever shares the lock with more holders than it allowed.
+    /// </summary>
     public int CountFreePlaces(IReadOnlyCollection<ByteString> inWay) => inWay.Count >= MaxHolders
         ? MaxHolders - inWay.Count
         : inWay.Select(key => CandidateKey.GetMaxHolders(key.Span)).Append(MaxHolders).Min() - inWay.Count;
 }
 
-/// <summary>The queue of a semaphore or of readers. A waiter lists the candidates in its way, and then watches them leave.</summary>
+/// <summary>
+/// The lock queue for semaphores and read locks, which can have several holders. <see cref="LockTaker"/> uses it instead of
+/// <see cref="CandidateQueue"/>.
+/// </summary>
+/// <remarks>
+/// Watching one predecessor is not enough, because any earlier holder can free a slot. A waiter therefore lists all earlier waiters that
+/// block it, and watches the queue until enough of them have left.
+/// </remarks>
 internal sealed class SharedQueue(QuorumStore store)
 {
     private readonly CandidateSearch _search = new(store);
 
-    /// <summary>Whether a candidate holds the lock without waiting.</summary>
+    /// <summary>Whether a waiter holds the lock already, without waiting.</summary>
     public async Task<bool> IsAdmittedAsync(Candidate candidate, LockSharing sharing, CancellationToken cancellationToken)
     {
         var (inWay, _) = await ListInWayAsync(candidate, sharing, cancellationToken).AnyContext();
         return inWay is not null && sharing.CountFreePlaces(inWay) > 0;
     }
 
-    /// <summary>Waits until a candidate holds the lock. Returns false if its key was deleted.</summary>
+    /// <summary>Waits until a waiter holds the lock. Returns false if its key was deleted.</summary>
     public async Task<bool> WaitAsync(Candidate candidate, LockSharing sharing, CancellationToken cancellationToken)
     {
         while (true)
@@ -58,7 +71,7 @@ internal sealed class SharedQueue(QuorumStore store)
             }
             catch (CompactedException)
             {
-                // The next list has the changes that the watch has missed.
+                // The watch has missed changes, so list the waiters again.
             }
         }
     }
@@ -66,7 +79,8 @@ internal sealed class SharedQueue(QuorumStore store)
     private static bool HasLeft(StoreChange change) =>
         change.Entry is not { } entry || !CandidateKey.IsNamedAfter(change.Key.Span, entry.Lease);
 
-    /// <returns>The keys, or null if the candidate itself is gone, and the revision of the first page.</returns>
+    /// <summary>Lists the earlier waiters that block this one.</summary>
+    /// <returns>Their keys (null if the waiter's own key was deleted), and the revision of the first page.</returns>
     private async Task<(HashSet<ByteString>? Keys, long Revision)> ListInWayAsync(
         Candidate candidate, LockSharing sharing, CancellationToken cancellationToken)
     {

@@ -1,17 +1,19 @@
 namespace ActorQuorum.Scheduling;
 
-/// <summary>The pauses between attempts. They double up to a limit. Jitter keeps clients from retrying together.</summary>
+/// <summary>
+/// Exponential backoff with jitter. The delay between attempts doubles up to a limit, and the jitter keeps clients from retrying in step.
+/// </summary>
 internal sealed class Backoff(TimeSpan first, TimeSpan max)
 {
     private TimeSpan _ceiling;
 
-    /// <summary>Between the attempts of one request, and between renewals of a lease, whose time is running out.</summary>
+    /// <summary>Short delays, for the retries of a single request and for lease keep-alives, which have a deadline.</summary>
     public static Backoff Quick() => new(TimeSpan.FromMilliseconds(20), TimeSpan.FromMilliseconds(250));
 
-    /// <summary>For work in the background, after a request has failed despite its own attempts.</summary>
+    /// <summary>Longer delays, for background work whose request has failed despite its own retries.</summary>
     public static Backoff Patient() => new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(1));
 
-    /// <summary>Returns a pause between half of the current ceiling and all of it.</summary>
+    /// <summary>Doubles the ceiling, and returns a random delay between half the ceiling and the ceiling.</summary>
     public TimeSpan Next()
     {
         _ceiling = TimeSpan.FromTicks(Math.Clamp(2 * _ceiling.Ticks, first.Ticks, max.Ticks));
@@ -21,7 +23,7 @@ internal sealed class Backoff(TimeSpan first, TimeSpan max)
     /// <summary>Call this after a success.</summary>
     public void Reset() => _ceiling = TimeSpan.Zero;
 
-    /// <summary>Waits for the next pause. A cancellation ends the wait without an exception.</summary>
+    /// <summary>Waits for the next delay. Cancellation ends the wait without an exception.</summary>
     public async Task PauseAsync(CancellationToken stop) =>
         await Task.Delay(Next(), Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
 }

@@ -1,8 +1,9 @@
 namespace ActorQuorum.Scheduling;
 
 /// <summary>
-/// Wakes one reader, which must then read the current state. The reader never continues on the thread that sets the signal.
-/// Unlike <see cref="SemaphoreSlim"/>, it works in a <see cref="SchedulingContext"/>.
+/// An asynchronous auto-reset event for a single consumer, which reads the current state after each wake-up. The consumer never continues
+/// on the thread that sets the signal. Unlike <see cref="SemaphoreSlim"/>, it also works in the deterministic simulation (see
+/// <see cref="SchedulingContext"/>).
 /// </summary>
 internal sealed class ChangeSignal
 {

@@ -2,17 +2,15 @@ using System.Diagnostics;
 
 namespace ActorQuorum.Scheduling;
 
-/// <summary>Tells a busy thread pool from a hung one, so that only a hung process gives up its locks and its leadership.</summary>
+/// <summary>Distinguishes a busy thread pool from a hung one, so that only a hung process releases its locks and its leadership.</summary>
 /// <remarks>
-/// A queued probe cannot tell, because it waits in both. Nor can the number of completed items alone, because the runtime keeps injecting
-/// threads into a hung pool, and each completes a few items before it blocks too, so only the work of an established thread counts, which
-/// shows in either of two ways:
+/// A queued probe cannot distinguish them, because it waits in both cases. The count of completed work items is not enough either, because
+/// the runtime keeps injecting threads into a hung pool, and each new thread completes a few items before it blocks too. Only work done by
+/// an established thread (one that is older than 2 seconds) therefore counts as progress. It is detected in two ways:
 /// <list type="bullet">
-/// <item>Items complete although no thread was injected recently.</item>
-/// <item>
-/// A thread that has run an earlier timer callback runs another. This covers a busy pool that keeps growing, because the runtime gives a
-/// due timer to the next free thread, ahead of the global queue.
-/// </item>
+/// <item>Work items complete although no thread was injected recently.</item>
+/// <item>A thread that ran an earlier probe timer callback runs another. This covers a busy pool that keeps growing, because the runtime
+/// gives a due timer to the next free thread, ahead of the global queue.</item>
 /// </list>
 /// </remarks>
 internal static class PoolProgress
@@ -64,7 +62,7 @@ internal static class PoolProgress
             s_lastSample = Stopwatch.GetElapsedTime(s_requestedAt) < s_samplingTime ? sample : null;
             if (s_lastSample is null) return;
 
-            // Of several due timers, only the one that was started last bypasses the queue.
+            // Restart the timer, because among several due timers only the one that was started last bypasses the queue.
             s_probe.Change(Timeout.Infinite, Timeout.Infinite);
             s_probe.Change(0, Timeout.Infinite);
             s_sampler.Change(s_samplePeriod, Timeout.InfiniteTimeSpan);

@@ -4,8 +4,9 @@ using System.Security.Cryptography;
 namespace ActorQuorum.Scheduling;
 
 /// <summary>
-/// Schedules the work of the client, locks and singletons. It uses the thread pool and the system clock, unless a
-/// <see cref="SchedulingContext"/> is current. Code that the simulator runs must use these members instead of those that they wrap.
+/// The access point to the thread pool, the clock and random IDs for the client, locks and singletons, so that the same code can run in a
+/// deterministic simulation. In production, each member calls the .NET API that it wraps. In a simulation, it uses the thread's
+/// <see cref="SchedulingContext"/>. Code that the simulator runs must therefore use these members instead of the wrapped APIs.
 /// </summary>
 internal static class Scheduler
 {
@@ -16,13 +17,18 @@ internal static class Scheduler
     /// <inheritdoc cref="SchedulingContext.ProcessName"/>
     public static string? ProcessName => Context?.ProcessName;
 
-    /// <summary>Wraps <see cref="TaskCreationOptions.RunContinuationsAsynchronously"/>. An ambient context defers them itself.</summary>
+    /// <summary>
+    /// <see cref="TaskCreationOptions.RunContinuationsAsynchronously"/>, except under an ambient simulation context, which defers
+    /// continuations itself.
+    /// </summary>
     public static TaskCreationOptions ContinueLater =>
         SchedulingContext.Ambient is null ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None;
 
     private static SchedulingContext? Context => SchedulingContext.Ambient ?? SynchronizationContext.Current as SchedulingContext;
 
-    /// <summary>Returns the same clock with timers that need no pool thread. Returns null for a test's own clock.</summary>
+    /// <summary>
+    /// Returns an equivalent clock whose timers fire without the thread pool, or null if there is none, as for a test's fake clock.
+    /// </summary>
     public static TimeProvider? GetUrgent(TimeProvider time) => time == TimeProvider.System ? UrgentTime.Instance : Context?.UrgentTime;
 
     /// <inheritdoc cref="PoolProgress.MeasureStall"/>
@@ -36,7 +42,7 @@ internal static class Scheduler
     /// <inheritdoc cref="Run(Func{Task})"/>
     public static Task<T> Run<T>(Func<Task<T>> work) => Context is null ? Task.Run(work) : StartLaterAsync(work).Unwrap();
 
-    /// <summary>Starts work that belongs to no caller's trace or log scope.</summary>
+    /// <summary>Starts fire-and-forget work that does not inherit the caller's trace or log scope.</summary>
     public static void Detach<T>(Func<T, Task> work, T state)
     {
         if (Context is null) ThreadPool.UnsafeQueueUserWorkItem(static job => _ = job.work(job.state), (work, state), preferLocal: false);
@@ -63,7 +69,7 @@ internal static class Scheduler
         return task.GetAwaiter().GetResult();
     }
 
-    /// <summary>Blocks until a task has ended, and returns false after the timeout.</summary>
+    /// <summary>Blocks until a task completes. Returns false if the timeout elapses first.</summary>
     public static bool TryWait(Task task, TimeSpan timeout)
     {
         if (Context is not { } context) return Task.WaitAny([task], timeout) == 0;
@@ -74,7 +80,7 @@ internal static class Scheduler
     /// <inheritdoc cref="SchedulingContext.Stabilize"/>
     public static string Stabilize(string id) => SchedulingContext.Ambient?.Stabilize(id) ?? id;
 
-    /// <summary>Blocks until an object is disposed.</summary>
+    /// <summary>Disposes an object synchronously. Throws in a simulation, which must not be blocked.</summary>
     public static void Dispose(IAsyncDisposable disposable)
     {
         if (Context is not null)
@@ -90,7 +96,11 @@ internal static class Scheduler
         return Task.CompletedTask;
     }
 
-    /// <summary>Wraps <c>ConfigureAwait(false)</c>.</summary>
+    /// <summary>
+    /// Use this on every await instead of <c>ConfigureAwait(false)</c>. In production it is the same as <c>ConfigureAwait(false)</c>. In a
+    /// simulation it does the opposite and captures the <see cref="SchedulingContext"/>, so that the continuation runs on the simulator's
+    /// thread instead of the real thread pool.
+    /// </summary>
     public static ConfiguredTaskAwaitable AnyContext(this Task task, ConfigureAwaitOptions options = ConfigureAwaitOptions.None)
     {
         var continuesAtOnce = task.IsCompleted && !options.HasFlag(ConfigureAwaitOptions.ForceYielding);
@@ -111,7 +121,10 @@ internal static class Scheduler
     public static ConfiguredCancelableAsyncEnumerable<T> AnyContext<T>(this IAsyncEnumerable<T> items) =>
         items.ConfigureAwait(Context is not null);
 
-    /// <summary>Returns whether an await must capture the context. An ambient one becomes current until the method yields.</summary>
+    /// <summary>
+    /// Returns whether an await must capture the context, which is the case only in a simulation. If the await will suspend, an ambient
+    /// context is first installed as the current one, which lasts until the method yields.
+    /// </summary>
     private static bool PrepareCapture(bool continuesAtOnce)
     {
         if (SchedulingContext.Ambient is not { } ambient) return SynchronizationContext.Current is SchedulingContext;

@@ -1,16 +1,22 @@
 namespace ActorQuorum.Scheduling;
 
-/// <summary>Replaces the thread pool, the system clock and random ids on the thread where it is current. The simulator uses it.</summary>
+/// <summary>
+/// The hook for deterministic simulation. On a thread where it is current or <see cref="Ambient"/>, <see cref="Scheduler"/> uses it in
+/// place of the thread pool, the system clock and random IDs. Each simulator provides a subclass.
+/// </summary>
 internal abstract class SchedulingContext : SynchronizationContext
 {
     /// <summary>
-    /// A context that applies to this thread without being current. Users' code needs that, because a current context would take
-    /// continuations away from their actors, and would send those of <c>ConfigureAwait(false)</c> to the thread pool.
+    /// A context that applies to this thread without being <see cref="SynchronizationContext.Current"/>. Simulated application code needs
+    /// this, because a current context would capture continuations that belong on an actor's scheduler, and would send those after
+    /// <c>ConfigureAwait(false)</c> to the real thread pool.
     /// </summary>
     [field: ThreadStatic]
     public static SchedulingContext? Ambient { get; set; }
 
-    /// <summary>Replaces the names of the machine and the process, unless it is null.</summary>
+    /// <summary>
+    /// The name of the simulated process, which replaces the real machine name and process ID. Null to use the real ones.
+    /// </summary>
     public virtual string? ProcessName => null;
 
     public abstract TimeProvider Time { get; }
@@ -31,9 +37,9 @@ internal abstract class SchedulingContext : SynchronizationContext
     {
     }
 
-    /// <summary>Returns when a task has ended. Everything else runs meanwhile.</summary>
+    /// <summary>Blocks the caller until a task completes, while the rest of the simulation keeps running.</summary>
     public virtual void Block(Task task) => throw new InvalidOperationException("this simulated process cannot block");
 
-    /// <summary>Cancels a source. Tasks that wait for its token continue later.</summary>
+    /// <summary>Cancels a source. Tasks that wait for its token continue asynchronously.</summary>
     public abstract void Cancel(CancellationTokenSource source);
 }

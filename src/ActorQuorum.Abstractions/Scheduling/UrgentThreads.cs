@@ -1,9 +1,13 @@
 namespace ActorQuorum.Scheduling;
 
 /// <summary>
-/// Runs work that cannot wait for a busy thread pool, such as the signal that a lock is lost. Waiting work always has a free thread, up
-/// to a limit, so a user's slow callback delays no other. There are no threads while there is no work.
+/// A small dedicated thread pool for work that must run even when the .NET thread pool is starved, such as notifying a holder that its lock
+/// is lost.
 /// </summary>
+/// <remarks>
+/// A new thread is started whenever none is free, up to a limit, so that an application's slow callback does not delay other callbacks.
+/// Idle threads exit after 10 seconds.
+/// </remarks>
 internal static class UrgentThreads
 {
     private const int MaxThreads = 256;
@@ -46,14 +50,15 @@ internal static class UrgentThreads
             }
             catch (AggregateException)
             {
-                // A user's callback has thrown during a cancellation. The other callbacks have run, and the process must go on.
+                // An application's cancellation callback has thrown. The other callbacks have run, and the exception must not crash the
+                // process.
             }
 
             lock (s_work) s_freeThreads++;
         }
     }
 
-    /// <summary>Returns null if this thread should end.</summary>
+    /// <summary>Waits for the next work item. Returns null if this thread has been idle for too long and should exit.</summary>
     private static Action? Take()
     {
         lock (s_work)

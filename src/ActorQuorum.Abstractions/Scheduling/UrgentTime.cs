@@ -1,6 +1,9 @@
 namespace ActorQuorum.Scheduling;
 
-/// <summary>The system clock, with timers that fire once, on <see cref="UrgentThreads"/>. The runtime's timers need the pool.</summary>
+/// <summary>
+/// The system clock with one-shot timers that fire even when the .NET thread pool is starved, as lease deadlines require. The runtime's own
+/// timers need the pool, so a dedicated thread waits for the earliest timer and runs its callback on <see cref="UrgentThreads"/>.
+/// </summary>
 internal sealed class UrgentTime : TimeProvider
 {
     private static readonly TimeSpan s_maxWait = TimeSpan.FromHours(1);
@@ -56,7 +59,7 @@ internal sealed class UrgentTime : TimeProvider
 
         public Action Callback => callback;
 
-        /// <summary>The number distinguishes timers that are due together.</summary>
+        /// <summary>The due time, and a sequence number that orders timers with the same due time.</summary>
         public (TimeSpan At, long Number) Due { get; set; }
 
         public bool Change(TimeSpan dueTime, TimeSpan period)

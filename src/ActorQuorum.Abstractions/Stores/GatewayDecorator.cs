@@ -2,7 +2,10 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.Stores;
 
-/// <summary>A base for gateways that change some requests, and leave the rest to another gateway.</summary>
+/// <summary>
+/// The base class for decorators of an <see cref="IStoreGateway"/>. It forwards every call to the inner gateway, so that a subclass
+/// overrides only the requests that it intercepts.
+/// </summary>
 internal abstract class GatewayDecorator(IStoreGateway inner) : IStoreGateway
 {
     public long Term => inner.Term;

@@ -4,55 +4,69 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Stores;
 
+/// <summary>Selects the priority and the failure behavior of a watch.</summary>
 internal enum WatchKind
 {
     Ordinary,
 
-    /// <summary>Never waits behind ordinary watches.</summary>
+    /// <summary>A lock's watch, which is never queued behind ordinary watches.</summary>
     OfLock,
 
-    /// <summary>Ends with an exception when its connection breaks, or its node has no leader.</summary>
+    /// <summary>
+    /// A watch that fails instead of resuming when its connection breaks or its node has no leader, so that a <see cref="LocalCopy"/> knows
+    /// that it is stale.
+    /// </summary>
     Unbroken,
 }
 
+/// <summary>A node or a client that can watch keys.</summary>
 internal interface IWatchSource
 {
     /// <summary>Watches keys starting at a revision. Revision 0 selects only changes made after this call.</summary>
     IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken);
 }
 
-/// <summary>A keep-alive, or a query for the keys of a lease, from a process whose thread pool is blocked.</summary>
+/// <summary>
+/// A lease keep-alive, or a query for a lease's keys, that must be sent without the thread pool because the pool is starved.
+/// </summary>
 /// <param name="Query">The encoded query.</param>
-/// <param name="Timeout">The time for the answer.</param>
-/// <param name="Done">Gets the result, or null if there is none.</param>
+/// <param name="Timeout">How long to wait for the response.</param>
+/// <param name="Done">Called with the result, or with null if there was no response.</param>
 internal sealed record UrgentQuery(ReadOnlyMemory<byte> Query, TimeSpan Timeout, Action<CommandResult?> Done);
 
-/// <summary>A node whose actors can renew a lease while the thread pool is blocked.</summary>
+/// <summary>Implemented by an embedded node whose actors can serve lease queries while the thread pool is blocked.</summary>
 internal interface ILeaseKeeper
 {
     /// <inheritdoc cref="IStoreGateway.AskWithoutPool"/>
     void AskWithoutPool(UrgentQuery query);
 }
 
-/// <summary>Sends key-value and lease requests, either to a node in this process or over the network to a cluster.</summary>
+/// <summary>
+/// The transport behind <see cref="QuorumStore"/> and <see cref="QuorumLeases"/>. It sends their encoded requests either to a node in this
+/// process (<see cref="NodeGateway"/>) or over the network to a cluster.
+/// </summary>
 internal interface IStoreGateway : IWatchSource
 {
     /// <summary>The most recently observed Raft term, or 0 if it is unknown.</summary>
     long Term => 0;
 
-    /// <summary>The id of the Raft cluster, for a gateway whose answers have no header.</summary>
+    /// <summary>The ID of the Raft cluster, for a gateway whose responses have no etcd header. Otherwise 0.</summary>
     ulong ClusterId => 0;
 
-    /// <summary>Null for a gateway that never moves to another cluster.</summary>
+    /// <summary>The period with the current cluster, or null for a gateway that never switches to another cluster.</summary>
     ClusterStay? Stay => null;
 
-    /// <summary>Why no node accepts requests at the moment, or null. It explains a request that its caller has given up.</summary>
+    /// <summary>
+    /// Why no node currently accepts requests, or null. It is used in the error message of a request that its caller timed out.
+    /// </summary>
     QuorumException? Outage => null;
 
-    /// <summary>How long a process that stops should wait for the removal of its keys. They expire with their lease anyway.</summary>
+    /// <summary>
+    /// How long a process that is shutting down should wait for the removal of its keys. They expire with their lease anyway.
+    /// </summary>
     TimeSpan LeaveTimeout => TimeSpan.FromSeconds(2);
 
-    /// <summary>Makes one attempt, and may block the calling thread.</summary>
+    /// <summary>Sends a lease query without using the thread pool. It makes one attempt, and may block the calling thread.</summary>
     void AskWithoutPool(UrgentQuery query) => query.Done(null);
 
     /// <inheritdoc cref="IQuorumNode.ProposeAsync"/>
@@ -66,6 +80,7 @@ internal interface IStoreGateway : IWatchSource
         WatchAsync(keys, fromRevision, cancellationToken);
 }
 
+/// <summary>The <see cref="IStoreGateway"/> for a node that is embedded in this process.</summary>
 internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 {
     private static readonly TimeSpan s_progressCheckPeriod = TimeSpan.FromSeconds(1);
@@ -75,7 +90,7 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 
     public ulong ClusterId => node.Status.ClusterId;
 
-    /// <summary>A program's wrapper of a node must see all requests, so it gets no such help.</summary>
+    /// <summary>Reports no response if the node is an application's wrapper, because all requests must pass through the wrapper.</summary>
     public void AskWithoutPool(UrgentQuery query)
     {
         if (node is ILeaseKeeper keeper) keeper.AskWithoutPool(query);

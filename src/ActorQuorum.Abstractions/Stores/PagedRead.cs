@@ -6,7 +6,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Stores;
 
-/// <summary>Reads all pages of a range at one revision.</summary>
+/// <summary>
+/// Implements <see cref="QuorumStore.ReadPagesAsync"/>. The first page fixes the revision and all later pages are read at that revision, so
+/// that together they form a consistent snapshot of the range.
+/// </summary>
 internal static class PagedRead
 {
     private const int FirstPageKeys = 64;
@@ -45,6 +48,7 @@ internal static class PagedRead
         }
         catch (QuorumException e) when (request.Limit > 1 && e is { Error: QuorumError.Refused, Cause: FailureCause.Other })
         {
+            // The page may be too large for the node. Returning null makes the pager retry with fewer keys.
             return null;
         }
     }

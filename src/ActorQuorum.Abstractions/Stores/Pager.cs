@@ -4,10 +4,13 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Stores;
 
-/// <summary>Reads a range in pages whose length follows the size of the values. etcd's API limits only the number of keys.</summary>
-/// <param name="MaxKeys">The most keys of a page.</param>
-/// <param name="PageBytes">The size that a page should have.</param>
-/// <param name="MaxGrowth">How many times more keys a page may have than the previous one.</param>
+/// <summary>
+/// Reads a key range page by page, with an adaptive page size. etcd's API limits only the number of keys in a response, so the pager
+/// derives each page's key limit from the largest entry of the previous page.
+/// </summary>
+/// <param name="MaxKeys">The maximum number of keys in a page.</param>
+/// <param name="PageBytes">The target size of a page in bytes.</param>
+/// <param name="MaxGrowth">The maximum factor by which the key limit grows from one page to the next.</param>
 internal sealed record Pager(int MaxKeys, int PageBytes, int MaxGrowth = 4)
 {
     private const int MaxKeysAfterRefusal = 8;
@@ -15,10 +18,10 @@ internal sealed record Pager(int MaxKeys, int PageBytes, int MaxGrowth = 4)
     /// <summary>Whether each page is requested while the caller handles the previous one.</summary>
     public bool ReadsAhead { get; init; }
 
-    /// <param name="request">The range, and the length of the first page. The pager changes it for each further page.</param>
+    /// <param name="request">The range, and the key limit of the first page. The pager modifies the request for each later page.</param>
     /// <param name="tryRead">
-    /// Reads one page. If large values follow small ones, a page can be too large for a node. It then returns null to get a shorter one,
-    /// unless the limit is one key.
+    /// Reads one page. It returns null to retry with fewer keys if the node rejects the page as too large, which can happen when large
+    /// values follow small ones. It must not return null when the limit is one key.
     /// </param>
     public async IAsyncEnumerable<RangeResponse> ReadAsync(RangeRequest request, Func<RangeRequest, Task<RangeResponse?>> tryRead)
     {
@@ -30,7 +33,7 @@ internal sealed record Pager(int MaxKeys, int PageBytes, int MaxGrowth = 4)
             request.Limit = Math.Clamp(PageBytes / largestBytes, 1, Math.Min(MaxKeys, MaxGrowth * request.Limit));
             var next = ReadsAhead ? ReadPageAsync(request, tryRead) : null;
 
-            // The caller may stop before it needs that page.
+            // Observe any exception, because the caller may stop before it awaits the prefetched page.
             if (next is not null) _ = ObserveAsync(next);
             yield return page;
             page = await (next ?? ReadPageAsync(request, tryRead)).AnyContext();

@@ -109,12 +109,18 @@ public sealed class QuorumLeases
         return [.. LeaseLeasesResponse.Parser.ParseFrom(QuorumStore.EnsureSuccess(answer).Payload.Span).Leases.Select(lease => lease.ID)];
     }
 
-    /// <summary>Makes one attempt, and may block the thread. It reports false for a lost lease, and null for no answer.</summary>
+    /// <summary>
+    /// Sends one keep-alive without using the thread pool, and may block the calling thread. <paramref name="done"/> receives true if the
+    /// lease was renewed, false if it no longer exists, and null if the attempt failed.
+    /// </summary>
     internal void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool?> done) => _gateway.AskWithoutPool(new(
         Command.Encode(CommandKind.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = id }), timeout,
         result => done(result is { IsSuccess: true } or { ErrorCode: ErrorCode.NoSuchLease } ? result.IsSuccess : null)));
 
-    /// <summary>Makes one attempt, and may block the thread. <paramref name="done"/> is called only with the keys of a lease.</summary>
+    /// <summary>
+    /// Reads a lease's keys without using the thread pool, and may block the calling thread. <paramref name="done"/> is called only on
+    /// success.
+    /// </summary>
     internal void ReadKeysWithoutPool(long id, TimeSpan timeout, Action<IEnumerable<ByteString>> done) => _gateway.AskWithoutPool(new(
         Command.Encode(CommandKind.LeaseKeys, new LeaseTimeToLiveRequest { ID = id, Keys = true }), timeout,
         result =>

@@ -31,7 +31,9 @@ public sealed class QuorumStore
     /// <summary>The caller whose permissions are checked.</summary>
     internal Caller Caller { get; init; } = Caller.Process;
 
-    /// <summary>Gets the name of each lost lock, and the cause. A host or a node replaces the default with its own log.</summary>
+    /// <summary>
+    /// Called with the name of each lost lock and the cause. A host or a node replaces the default with a call to its own logger.
+    /// </summary>
     internal Action<string, string> LogLostLock { get; set; } =
         static (name, cause) => Trace.TraceWarning($"The lock {name} was lost: {cause}");
 
@@ -242,7 +244,7 @@ public sealed class QuorumStore
     internal Task<CommandResult> SendAsync(CommandKind kind, ReadOnlySpan<byte> request, CancellationToken cancellationToken) =>
         _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken);
 
-    /// <summary>Returns the same store, with a layer between it and the cluster.</summary>
+    /// <summary>Returns a store for the same caller whose requests pass through a decorator of this store's gateway.</summary>
     internal QuorumStore Through(Func<IStoreGateway, IStoreGateway> wrap) => new(wrap(_gateway)) { Caller = Caller };
 
     internal Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
@@ -289,13 +291,13 @@ public sealed class QuorumStore
 
     private static ByteString End(StoreRange range) => UnsafeByteOperations.UnsafeWrap(range.Interval.RangeEnd);
 
-    /// <exception cref="QuorumException">The store refused the request.</exception>
+    /// <exception cref="QuorumException">The store rejected the request.</exception>
     internal static CommandResult EnsureSuccess(CommandResult result) => result switch
     {
         { IsSuccess: true } => result,
         { ErrorCode: ErrorCode.TooManyKeys } => throw new QuorumException(QuorumError.Overloaded, result.Error!),
 
-        // Not Refused, which would say that nothing was changed.
+        // The write succeeded but its response is unavailable. QuorumError.Refused would wrongly claim that nothing was changed.
         { Error: { } text } when text.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal) =>
             throw new QuorumException(QuorumError.OutcomeUnknown, text),
         _ => throw new QuorumException(QuorumError.Refused, result.Error ?? "the store rejected the request without a reason"),

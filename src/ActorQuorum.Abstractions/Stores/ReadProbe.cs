@@ -5,24 +5,32 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Stores;
 
-/// <summary>Minimal queries. Run linearizably, they bring this node up to date.</summary>
+/// <summary>
+/// Minimal queries that serve as read barriers and health probes. A linearizable query completes only after the node has applied every
+/// acknowledged write (ReadIndex), so its success proves that the node is up to date.
+/// </summary>
 internal static class ReadProbe
 {
-    /// <summary>The start revision of a ping that a node answers only after <see cref="IsUpToDateAsync"/>.</summary>
+    /// <summary>
+    /// A reserved start revision that marks a watch request as a ping, to which the node responds only after <see cref="IsUpToDateAsync"/>
+    /// has succeeded.
+    /// </summary>
     public const long StrictPing = -2;
 
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>Reads no key, so that an operator can still log in to a member whose keys differ.</summary>
+    /// <summary>
+    /// A query that reads no key, so that an operator can still log in to a member whose keys differ from the other members'.
+    /// </summary>
     public static ReadOnlyMemory<byte> Barrier { get; } = Command.Encode(CommandKind.Alarm, new AlarmRequest(), Caller.Process);
 
-    /// <summary>Counts one key.</summary>
+    /// <summary>A query that counts a single key.</summary>
     public static ReadOnlyMemory<byte> Query { get; } =
         Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, Caller.Process);
 
     /// <summary>
-    /// Whether a node shows in time that it has all acknowledged writes. Its status cannot tell that, because a node that lags or
-    /// hangs can know a leader.
+    /// Whether a node proves within <paramref name="limit"/> that it has applied all acknowledged writes. Its status is not enough, because
+    /// a node that lags or hangs can still know a leader.
     /// </summary>
     public static async Task<bool> IsUpToDateAsync(IQuorumNode node, TimeSpan limit, TimeProvider time, CancellationToken cancellationToken)
     {
@@ -31,7 +39,7 @@ internal static class ReadProbe
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            // An overloaded node refuses the read. It is then enough that the node goes on applying writes.
+            // An overloaded node rejects the read. In that case it is enough that the node keeps applying writes.
             var applied = node.Status.AppliedIndex;
             while (!await TryReadAsync(node, ended.Token).AnyContext() && node.Status.AppliedIndex == applied)
                 await Task.Delay(s_pause, time, ended.Token).AnyContext();

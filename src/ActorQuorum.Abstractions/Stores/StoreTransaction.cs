@@ -4,9 +4,13 @@ using Google.Protobuf;
 namespace ActorQuorum.Stores;
 
 /// <summary>
-/// A set of writes that are applied atomically, in one revision, if all conditions are true. A transaction can have up to 128 conditions
-/// and 128 writes, and can write each key only once. Keys and values are copied when they are added.
+/// A set of writes that are applied atomically, in one revision, if all conditions are true. Build it with the fluent methods, and pass it
+/// to <c>QuorumStore.CommitAsync</c>.
 /// </summary>
+/// <remarks>
+/// A transaction can have up to 128 conditions and 128 writes, and can write each key only once. Keys and values are copied when they are
+/// added.
+/// </remarks>
 public sealed class StoreTransaction
 {
     internal TxnRequest Request { get; } = new();

@@ -6,12 +6,18 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Stores;
 
 /// <summary>
-/// Notices a read that misses a write of the transaction that a projection's handler is filling. The handler's own reads are recognized by
-/// their execution context, on any store object. That context does not flow into an actor, so reads that the handler may have delegated
-/// are observed on the transaction's store.
+/// Detects a read-your-writes mistake in a projection's handler: the handler adds a write to its transaction and then reads the same key
+/// from the store, which cannot return that write because the transaction is not committed yet.
 /// </summary>
-/// <param name="transaction">The unfinished transaction.</param>
-/// <param name="mayBeDelegated">Says whether the calling thread may be reading for the handler, or null if none does.</param>
+/// <remarks>
+/// The handler's own reads are recognized through an <see cref="AsyncLocal{T}"/>, on any store object. That context does not flow into
+/// actors, so reads that the handler may have delegated to an actor are observed on the transaction's store instead, and are only reported
+/// as suspected.
+/// </remarks>
+/// <param name="transaction">The uncommitted transaction.</param>
+/// <param name="mayBeDelegated">
+/// Returns whether the calling thread may be reading on behalf of the handler. Null if the handler never delegates reads.
+/// </param>
 internal sealed class UnseenWrites(StoreTransaction transaction, Func<bool>? mayBeDelegated)
 {
     private static readonly AsyncLocal<UnseenWrites?> s_current = new();
@@ -21,7 +27,7 @@ internal sealed class UnseenWrites(StoreTransaction transaction, Func<bool>? may
     /// <summary>Whether the handler has read a key after it had added a write of that key.</summary>
     public bool IsFound { get; private set; }
 
-    /// <summary>Whether other code has read such a key, possibly for the handler.</summary>
+    /// <summary>Whether other code has read a key with a pending write, possibly on behalf of the handler.</summary>
     public bool IsSuspected { get; private set; }
 
     private bool MayBeDelegated => mayBeDelegated?.Invoke() == true;
@@ -34,7 +40,7 @@ internal sealed class UnseenWrites(StoreTransaction transaction, Func<bool>? may
                 other.IsSuspected = true;
     }
 
-    /// <summary>Runs the code that fills the transaction.</summary>
+    /// <summary>Runs the handler that fills the transaction, and monitors reads until the handler completes.</summary>
     public async Task ObserveAsync(QuorumStore store, Func<Task> fill)
     {
         s_current.Value = this;
@@ -45,7 +51,7 @@ internal sealed class UnseenWrites(StoreTransaction transaction, Func<bool>? may
         }
         finally
         {
-            // Tasks that the code has started keep its context.
+            // Disable the detector, because tasks that the handler has started still see it through the AsyncLocal.
             _transaction = null;
             ImmutableInterlocked.Update(ref store.ReadObservers, all => all.Remove(this));
         }
@@ -56,7 +62,7 @@ internal sealed class UnseenWrites(StoreTransaction transaction, Func<bool>? may
         if (_transaction?.Request.Success is not { } writes) return false;
         var keys = new KeyInterval(request.Key.Memory, request.RangeEnd.Memory);
 
-        // Another thread can be adding a write.
+        // Use an index and null checks, because another thread may be adding a write.
         for (var i = 0; i < writes.Count; i++)
             if ((writes[i]?.RequestPut?.Key ?? writes[i]?.RequestDeleteRange?.Key) is { } key && keys.Contains(key.Span))
                 return true;

@@ -3,17 +3,18 @@ using System.Text;
 namespace ActorQuorum.TextFiles;
 
 /// <summary>
-/// Reads text however an editor or a shell saved it: UTF-8, UTF-16 or UTF-32, with or without a byte order mark, and with LF, CR LF or
-/// CR line ends. It reads only as far as it must, so the writer of a pipe does not have to close it.
+/// A <see cref="TextReader"/> for files and pipes that users supply, which accepts whatever an editor or a shell has produced: UTF-8,
+/// UTF-16 or UTF-32, with or without a byte order mark, and with LF, CR LF or CR line endings. It reads only as far as needed, so the
+/// writer of a pipe does not have to close it.
 /// </summary>
 /// <param name="stream">The bytes. The reader closes the stream.</param>
-/// <param name="maxBytes">The size above which the input is refused.</param>
+/// <param name="maxBytes">The size above which the input is rejected.</param>
 internal sealed class SavedText(Stream stream, int maxBytes) : TextReader
 {
     /// <summary>Replaces bytes that are not valid in the encoding. Unicode reserves this character for internal use.</summary>
     public const char Invalid = '\uFFFF';
 
-    /// <summary>The cause and the remedy, for a message about <see cref="Invalid"/>.</summary>
+    /// <summary>The cause and the remedy, for use in an error message about text that contains <see cref="Invalid"/>.</summary>
     public const string InvalidAdvice = "a byte that is not valid UTF-8, probably a letter in a code page such as Windows-1252: "
         + "save the text as UTF-8";
 
@@ -33,7 +34,7 @@ internal sealed class SavedText(Stream stream, int maxBytes) : TextReader
     private bool _hasEnded;
     private bool _isLastLineOpen;
 
-    /// <summary>Whether the largest size applies to each line, and the input can have any size.</summary>
+    /// <summary>Whether the size limit applies to each line instead of the whole input.</summary>
     public bool LimitsLines { get; init; }
 
     /// <summary>Returns the whole text with LF line ends. It can contain <see cref="Invalid"/>.</summary>
@@ -79,7 +80,10 @@ internal sealed class SavedText(Stream stream, int maxBytes) : TextReader
         base.Dispose(disposing);
     }
 
-    /// <summary>Without a byte order mark, the position of the zero bytes in the first ASCII character tells the encoding.</summary>
+    /// <summary>
+    /// Detects the encoding from the byte order mark or, if there is none, from the position of the zero bytes in the first ASCII
+    /// character. The code pages are UTF-32 LE and BE (12000, 12001), UTF-16 LE and BE (1200, 1201), and UTF-8 (65001).
+    /// </summary>
     private static int DetectCodePage(ReadOnlySpan<byte> start) => start switch
     {
         [0xFF, 0xFE, 0, 0, ..] or [not 0, 0, 0, 0, ..] => 12000,
@@ -89,7 +93,10 @@ internal sealed class SavedText(Stream stream, int maxBytes) : TextReader
         _ => 65001,
     };
 
-    /// <summary>After a CR: several CRs before an LF are one line end, as left by a double conversion. Otherwise each CR is one.</summary>
+    /// <summary>
+    /// Consumes the rest of a line ending after a CR. Several CRs followed by an LF count as one line ending, because converting a file
+    /// twice produces them. Otherwise each CR ends a line.
+    /// </summary>
     private void SkipLineEnd()
     {
         var more = 0;
@@ -104,7 +111,8 @@ internal sealed class SavedText(Stream stream, int maxBytes) : TextReader
         {
             var length = stream.Read(_bytes);
 
-            // A pipe can deliver the start in pieces. A line end shows that it is no part of a byte order mark.
+            // Detecting the encoding needs four bytes, which a pipe can deliver in pieces. Stop early at an LF, which cannot be part of a
+            // byte order mark.
             for (var more = length; _decoder is null && more > 0 && length < 4 && _bytes[length - 1] != '\n'; length += more)
                 more = stream.Read(_bytes.AsSpan(length));
             _totalBytes += length;

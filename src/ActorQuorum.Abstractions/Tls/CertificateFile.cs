@@ -38,7 +38,7 @@ internal static class CertificateFile
         }
     }
 
-    /// <summary>Whether a file has a private key that needs a password. A damaged file does not count.</summary>
+    /// <summary>Whether a file has a private key that needs a password. Returns false for a corrupt file.</summary>
     public static bool IsEncrypted(string path)
     {
         const int InvalidPassword = unchecked((int)0x80070056);
@@ -81,7 +81,7 @@ internal static class CertificateFile
             if (rest[block.Label].SequenceEqual(label))
                 blocks.Add(Convert.FromBase64String(rest[block.Base64Data].ToString()));
 
-        // The search skips a block that is damaged, or is still being written.
+        // PemEncoding.TryFind silently skips a block that is corrupt or still being written, so count the BEGIN lines to detect one.
         var begun = text.AsSpan().Count($"-----BEGIN {label}-----");
         return begun == 0 ? throw new CryptographicException($"It has no block \"{label}\".")
             : blocks.Count < begun ? throw new CryptographicException($"A block \"{label}\" is corrupt or incomplete.")

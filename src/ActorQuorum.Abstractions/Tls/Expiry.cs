@@ -3,10 +3,13 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Tls;
 
-/// <summary>When a certificate expires, and when the warning about its expiry begins.</summary>
+/// <summary>The time at which a TLS certificate expires, and the earlier time from which operators are warned about it.</summary>
 internal readonly record struct Expiry(DateTimeOffset Time, DateTimeOffset WarningTime)
 {
-    /// <summary>The warning covers at most a fifth of the lifetime, because cert-manager renews only when a third is left.</summary>
+    /// <summary>
+    /// The warning covers at most the last fifth of the lifetime, so that it does not appear before cert-manager renews the certificate,
+    /// which happens when a third is left.
+    /// </summary>
     private const int WarningPeriodsPerLifetime = 5;
 
     private static readonly TimeSpan s_maxWarningPeriod = TimeSpan.FromDays(14);

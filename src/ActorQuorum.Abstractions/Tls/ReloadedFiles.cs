@@ -9,7 +9,7 @@ internal sealed class ReloadedFiles<T>
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>Callers wait for a check only this long after its start.</summary>
+    /// <summary>Callers wait for a running check until this long after it started, and then use the previous value.</summary>
     private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(1);
 
     /// <summary>A check that takes longer counts as failed.</summary>
@@ -43,10 +43,10 @@ internal sealed class ReloadedFiles<T>
     /// <summary>Runs the checks. By default, each gets a new thread.</summary>
     public TaskScheduler Threads { get; init; } = TaskScheduler.Default;
 
-    /// <summary>The latest valid value, without a look at the files.</summary>
+    /// <summary>The latest valid value, without checking the files.</summary>
     public T Loaded => _value;
 
-    /// <summary>The latest valid value after <see cref="RefreshAsync"/>.</summary>
+    /// <summary>The latest valid value, after blocking on <see cref="RefreshAsync"/>.</summary>
     public T Current
     {
         get
@@ -69,7 +69,10 @@ internal sealed class ReloadedFiles<T>
         }
     }
 
-    /// <summary>Checks the files at most once per second. All callers wait, because the old value may lack a revocation.</summary>
+    /// <summary>
+    /// Checks the files for changes, at most once per second. Every caller waits for a running check, because the previous value may lack a
+    /// newly revoked certificate.
+    /// </summary>
     public async Task RefreshAsync()
     {
         Task check;
@@ -90,7 +93,9 @@ internal sealed class ReloadedFiles<T>
         if (wait > TimeSpan.Zero) await check.WaitAsync(wait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>A failed reload is repeated, because its cause can be temporary.</summary>
+    /// <summary>
+    /// Reloads the value if a file has changed. A failed reload is retried at each check, because its cause can be temporary.
+    /// </summary>
     private void ReloadIfChanged()
     {
         var states = ReadStates();

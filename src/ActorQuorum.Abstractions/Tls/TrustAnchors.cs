@@ -13,7 +13,8 @@ internal static class TrustAnchors
     {
         if (chain.Build(certificate)) return true;
 
-        // The peer can present another edition of a trusted CA's certificate, but only the edition in the CA file counts.
+        // The peer can present a reissued certificate of a trusted CA (same subject and key). Remove it, because only the certificate in
+        // the CA file counts.
         var policy = chain.ChainPolicy;
         var editions = policy.ExtraStore.Where(each => policy.CustomTrustStore.Any(anchor => IsSameAuthority(anchor, each))).ToList();
         editions.ForEach(policy.ExtraStore.Remove);
