@@ -6,7 +6,10 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
 namespace ActorQuorum.Akka;
 
-/// <summary>Sends a node's log to the log of the program's actor system.</summary>
+/// <summary>
+/// An <see cref="ILoggerFactory"/> that forwards a node's log messages to the event stream of the application's actor system. The obsolete
+/// <c>StartQuorum</c> and <c>StartVoting</c> methods use it by default.
+/// </summary>
 internal sealed class EventStreamLoggers(ActorSystem system) : ILoggerFactory
 {
     public ILogger CreateLogger(string categoryName) => new Logger(Logging.GetLogger(system, categoryName));

@@ -3,7 +3,9 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Akka;
 
-/// <summary>The settings of a node and of the application's actor system.</summary>
+/// <summary>
+/// The combined settings of a node and of the application's actor system, kept for code that was written for earlier releases.
+/// </summary>
 [Obsolete("Use NodeOptionsReader.Load for the node, and configure your actor system separately.", DiagnosticId = Obsoletion.Id)]
 public sealed class QuorumConfig
 {
@@ -16,7 +18,8 @@ public sealed class QuorumConfig
 
     private QuorumConfig(NodeOptions options, Config system)
     {
-        // The node has its own actor system. Other settings, such as loggers or the provider, are meant for the program's system.
+        // The node has its own actor system and takes only the akka.remote settings. The others, such as loggers or the provider, are meant
+        // for the application's system.
         Options = options with { Akka = SelectRemoting(system) };
         System = system.WithFallback(s_defaults);
     }
@@ -26,7 +29,7 @@ public sealed class QuorumConfig
     /// <summary>The settings for <c>ActorSystem.Create</c>. The system opens no port and logs to Serilog, unless you change that.</summary>
     public Config System { get; }
 
-    /// <summary>Adds processors, or null.</summary>
+    /// <summary>An optional callback that registers processors (command handlers that run on the leader).</summary>
     public Action<QuorumBuilder>? Configure { get; set; }
 
     /// <summary>Reads the <c>actorquorum</c> and <c>akka</c> sections of a file.</summary>
