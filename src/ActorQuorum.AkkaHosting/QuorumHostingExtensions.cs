@@ -8,7 +8,10 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Connects an actor system that Akka.Hosting creates to ActorQuorum.</summary>
+/// <summary>
+/// Akka.Hosting extension methods that connect an actor system to ActorQuorum, and add leases, singletons and health checks that are backed
+/// by it.
+/// </summary>
 public static class QuorumHostingExtensions
 {
     /// <summary>

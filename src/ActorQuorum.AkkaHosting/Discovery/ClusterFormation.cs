@@ -8,10 +8,21 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Discovery;
 
 /// <summary>
-/// Joins the Akka.Cluster that is registered in the store, or founds it (docs/reference/akka-cluster.md). Two rules prevent a second
-/// cluster. A process has a key from before it asks to join until after it has stopped. A process founds a cluster only if its key is the
-/// first one.
+/// The Akka extension that forms an Akka.Cluster without seed nodes, by using leased keys in the ActorQuorum store as the member directory
+/// (see <see cref="MemberKeys"/>).
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Read the member keys.</item>
+/// <item>If there are none, create this process's key with a transaction that requires it to be the only one, and bootstrap a new
+/// Akka.Cluster.</item>
+/// <item>If a key belongs to a member, create this process's key and ask that member to join. If the keys belong only to joining processes,
+/// wait and start again.</item>
+/// <item>After joining, <see cref="MemberWatch"/> downs this member if it loses its key.</item>
+/// </list>
+/// A second cluster cannot form, because a process holds its key from before it asks to join until after it has stopped, and only the
+/// holder of the sole key may bootstrap.
+/// </remarks>
 #pragma warning disable CA1001 // Akka does not dispose extensions, and the token source holds only memory.
 internal sealed class ClusterFormation : IExtension
 #pragma warning restore CA1001
@@ -55,7 +66,7 @@ internal sealed class ClusterFormation : IExtension
             var contact = await JoinAsync().ConfigureAwait(false);
             if (_lease is { } lease) await new MemberWatch(_cluster, _keys, lease, contact).RunAsync(_stopping.Token).ConfigureAwait(false);
 
-            // This system keeps running outside the cluster, and must not block a new one.
+            // The member was downed, but its actor system keeps running. Release its key, which would prevent a new cluster from forming.
             if (!_cluster.Settings.RunCoordinatedShutdownWhenDown) await ReleaseAsync().ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
@@ -71,7 +82,8 @@ internal sealed class ClusterFormation : IExtension
         }
     }
 
-    /// <returns>The member that let this process join, or null if this process founded the cluster.</returns>
+    /// <summary>Joins or bootstraps the cluster, retrying until it succeeds.</summary>
+    /// <returns>The member through which this process joined, or null if this process bootstrapped the cluster.</returns>
     private async Task<Contact?> JoinAsync()
     {
         while (true)
@@ -96,7 +108,7 @@ internal sealed class ClusterFormation : IExtension
         }
     }
 
-    /// <summary>Each attempt has its own lease. Revoking it also undoes a write whose outcome is unknown.</summary>
+    /// <summary>Makes one attempt with a new lease, so that revoking the lease also undoes a write whose outcome is unknown.</summary>
     /// <exception cref="QuorumException">The key was not acknowledged, so this process has not asked to join.</exception>
     private async Task<bool> TryJoinAsync(JoinAttempt attempt, bool isFounder)
     {
@@ -105,7 +117,7 @@ internal sealed class ClusterFormation : IExtension
         if (!isFounder) await _keys.AddAsync(lease.Id, _stopping.Token).ConfigureAwait(false);
         else if (!await _keys.TryAddFirstAsync(lease.Id, _stopping.Token).ConfigureAwait(false)) return false;
 
-        // The answer may be old, for example after a pause.
+        // The response may be outdated, for example after a process pause.
         if (lease.WasAtRisk) return false;
         lease.AbortSystemWhenLost();
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, lease.AtRisk);

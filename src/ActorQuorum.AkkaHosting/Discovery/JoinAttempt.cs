@@ -3,10 +3,13 @@ using Akka.Cluster;
 
 namespace ActorQuorum.AkkaHosting.Discovery;
 
-/// <summary>Asks one member after another to let this process join. The process must have a key until the attempt has ended.</summary>
+/// <summary>
+/// One attempt of <see cref="ClusterFormation"/> to bootstrap an Akka.Cluster, or to join it by trying its registered members in turn. The
+/// process must hold its key in <see cref="MemberKeys"/> until <see cref="EndAsync"/> has completed.
+/// </summary>
 /// <param name="cluster">The cluster extension.</param>
 /// <param name="keys">The keys of the cluster's processes.</param>
-/// <param name="waiting">Told what the attempt is waiting for.</param>
+/// <param name="waiting">Delays each poll, and logs what the attempt is waiting for.</param>
 internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinWait waiting)
 {
     private static readonly TimeSpan s_timePerContact = TimeSpan.FromSeconds(2);
@@ -16,15 +19,15 @@ internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinWait wai
 
     private bool HasJoined => !cluster.State.Members.IsEmpty;
 
-    /// <summary>Starts a new cluster.</summary>
+    /// <summary>Bootstraps a new cluster by joining this process's own address.</summary>
     public async Task FoundAsync(CancellationToken cancellationToken)
     {
         cluster.Join(cluster.SelfAddress);
         while (!HasJoined) await waiting.PauseAsync("the new cluster is starting", cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Returns when this process has joined, or when no member is left.</summary>
-    /// <exception cref="QuorumException">The store did not answer.</exception>
+    /// <summary>Returns when this process has joined, or when no registered member is left.</summary>
+    /// <exception cref="QuorumException">The store did not respond.</exception>
     public async Task JoinAsync(CancellationToken cancellationToken)
     {
         var (requests, askedAt) = (0, 0L);
@@ -42,16 +45,18 @@ internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinWait wai
         }
     }
 
-    /// <summary>Ends the attempt, so that a late answer is ignored.</summary>
+    /// <summary>Ends the attempt, so that a late response to the join request is ignored.</summary>
     /// <returns>Whether this process has joined. If not, it cannot become a member without a new attempt.</returns>
     public async Task<bool> EndAsync(CancellationToken cancellationToken)
     {
         if (HasJoined) return true;
 
-        // Akka has no method that cancels a join. It drops the current request when it gets a new one, and then rejects this address.
+        // Akka has no method that cancels a join, so join an address with a wrong system name. Akka drops the pending request, and then
+        // rejects the new one.
         cluster.Join(cluster.SelfAddress.WithSystem($"{cluster.SelfAddress.System}-cancelled-join"));
 
-        // The cluster answers in order, so this state is from after the cancellation. Cluster.State can be older.
+        // The cluster extension handles messages in order, so this state is from after the cancellation, whereas Cluster.State can be
+        // older.
         var isMember = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         cluster.System.SystemActorOf(Props.Create(() => new StateQuery(cluster, isMember)).WithDeploy(Deploy.Local));
         return await isMember.Task.WaitAsync(cancellationToken).ConfigureAwait(false);

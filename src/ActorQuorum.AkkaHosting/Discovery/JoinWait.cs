@@ -4,7 +4,10 @@ using Akka.Event;
 
 namespace ActorQuorum.AkkaHosting.Discovery;
 
-/// <summary>Paces a process that is waiting to join, logs the reason, and applies Akka's time limit for joining.</summary>
+/// <summary>
+/// Provides the delay between the polls of <see cref="ClusterFormation"/> while a process waits to join an Akka.Cluster. It logs the reason
+/// every 10 seconds, and shuts the actor system down when Akka's <c>shutdown-after-unsuccessful-join-seed-nodes</c> has elapsed.
+/// </summary>
 internal sealed class JoinWait(Cluster cluster)
 {
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(250);

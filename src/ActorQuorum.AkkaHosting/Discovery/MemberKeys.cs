@@ -6,12 +6,13 @@ using Google.Protobuf;
 
 namespace ActorQuorum.AkkaHosting.Discovery;
 
-/// <summary>A member of the Akka.Cluster that other processes can ask to let them join.</summary>
+/// <summary>A member of the Akka.Cluster to which other processes can send a join request (a contact point).</summary>
 internal sealed record Contact(Bytes Key, Address Address);
 
 /// <summary>
-/// The leased keys of the processes that belong to an Akka.Cluster or are trying to join it. A key is named after its lease, so a delayed
-/// write cannot change a later key. Its value is "joining ADDRESS" or "member ADDRESS".
+/// The member directory of <see cref="ClusterFormation"/>: one leased key for each process that belongs to an Akka.Cluster or is trying to
+/// join it. A key's value is "joining ADDRESS" or "member ADDRESS". A key is named after its lease, so that a delayed write cannot
+/// overwrite the key of a later attempt.
 /// </summary>
 /// <remarks>A method that fails throws a <see cref="QuorumException"/>.</remarks>
 internal sealed class MemberKeys(QuorumStore store, Address self)
@@ -39,7 +40,7 @@ internal sealed class MemberKeys(QuorumStore store, Address self)
     public Task AddAsync(long lease, CancellationToken cancellationToken) =>
         store.PutAsync(GetKey(lease), $"{Joining} {self}", lease, cancellationToken);
 
-    /// <summary>Adds this process's key only if there is no other key. This grants the right to found a cluster.</summary>
+    /// <summary>Adds this process's key only if there is no other key. Success grants the right to bootstrap a cluster.</summary>
     public Task<bool> TryAddFirstAsync(long lease, CancellationToken cancellationToken)
     {
         var transaction = new StoreTransaction().Put(GetKey(lease), $"{Joining} {self}", lease);
@@ -53,7 +54,7 @@ internal sealed class MemberKeys(QuorumStore store, Address self)
         return TryCommitAsync(transaction, cancellationToken);
     }
 
-    /// <summary>Offers this process as a contact.</summary>
+    /// <summary>Changes this process's key from "joining" to "member", so that others can join through it.</summary>
     /// <returns>False if its key was deleted.</returns>
     public Task<bool> TryMarkJoinedAsync(long lease, CancellationToken cancellationToken) =>
         TryCommitAsync(new StoreTransaction().WhenPresent(GetKey(lease)).Put(GetKey(lease), $"{Member} {self}", lease), cancellationToken);
@@ -61,7 +62,8 @@ internal sealed class MemberKeys(QuorumStore store, Address self)
     private async Task<bool> TryCommitAsync(StoreTransaction transaction, CancellationToken cancellationToken) =>
         (await store.CommitAsync(transaction, cancellationToken).ConfigureAwait(false)).IsCommitted;
 
-    // A member with this process's address is its predecessor. Joining that address would found a second cluster.
+    // Skip a member with this process's address, which is a previous incarnation. Joining one's own address would bootstrap a second
+    // cluster.
     private Contact? FindContact(StoreEntry entry) =>
         entry.Value.ToString().Split(' ') is [Member, var text] && ActorPath.TryParseAddress(text, out var address)
         && address.HasGlobalScope && address != self

@@ -6,8 +6,8 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Discovery;
 
 /// <summary>
-/// The lease of a process's key in <see cref="MemberKeys"/>. Once the key has expired, another process may found a new cluster. So this
-/// class aborts the actor system shortly before that can happen.
+/// The lease of this process's key in the member directory of an Akka.Cluster (see <see cref="MemberKeys"/>). Once the key has expired,
+/// another process may bootstrap a new cluster, so this class aborts the actor system shortly before that to prevent a split brain.
 /// </summary>
 internal sealed class MemberLease(ExtendedActorSystem system, QuorumStore store, RenewedLease lease) : IAsyncDisposable
 {
@@ -30,7 +30,9 @@ internal sealed class MemberLease(ExtendedActorSystem system, QuorumStore store,
     /// <summary>Calls <paramref name="onLost"/> if someone deletes the key.</summary>
     public void Hold(Bytes key, Action onLost) => new HeldKeys(store, lease).Add(key.ToByteString(), onLost);
 
-    /// <summary>Deletes the key. The process must not be a member, and must not be able to become one.</summary>
+    /// <summary>
+    /// Revokes the lease, which deletes the key. Call this only when the process is not a member and has no pending join request.
+    /// </summary>
     public async ValueTask DisposeAsync()
     {
         _abort.Unregister();

@@ -4,11 +4,14 @@ using Akka.Event;
 
 namespace ActorQuorum.AkkaHosting.Discovery;
 
-/// <summary>Offers a member as a contact, and downs it if it can no longer rely on its key.</summary>
+/// <summary>
+/// Runs after <see cref="ClusterFormation"/> has joined an Akka.Cluster. It publishes this member as a contact point for joining, and downs
+/// the member if its key in the store is deleted or cannot be renewed, because a second cluster could then form.
+/// </summary>
 /// <param name="cluster">The cluster extension.</param>
 /// <param name="keys">The keys of the cluster's processes.</param>
 /// <param name="lease">The lease of this member's key.</param>
-/// <param name="contact">The member that let this one join, or null for the founder.</param>
+/// <param name="contact">The member through which this member joined, or null if this member bootstrapped the cluster.</param>
 internal sealed class MemberWatch(Cluster cluster, MemberKeys keys, MemberLease lease, Contact? contact)
 {
     private static readonly TimeSpan s_checkInterval = TimeSpan.FromSeconds(1);
@@ -48,7 +51,8 @@ internal sealed class MemberWatch(Cluster cluster, MemberKeys keys, MemberLease 
             lease.Hold(key, onLost: () => Down(deleted));
         }
 
-        // If the contact ended before it told the other members about this one, they would ignore this member forever.
+        // If the contact stopped before it gossiped this member to the others, they would ignore this member forever. The status is checked
+        // again after the read, because the join may have completed meanwhile.
         return contact is not null && IsJoining() && !await keys.ExistsAsync(contact.Key, cancellationToken).ConfigureAwait(false)
             && IsJoining()
                 ? $"the member {contact.Address} ended before the join was complete"

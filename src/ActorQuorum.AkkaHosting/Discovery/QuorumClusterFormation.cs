@@ -4,7 +4,10 @@ using Akka.Configuration;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Checks the settings and starts <see cref="ClusterFormation"/>. HOCON files name this type in <c>akka.extensions</c>.</summary>
+/// <summary>
+/// The Akka extension ID of <see cref="ClusterFormation"/>, which forms an Akka.Cluster without seed nodes. It validates the settings
+/// before it starts the extension. HOCON files name this type in <c>akka.extensions</c>.
+/// </summary>
 internal sealed class QuorumClusterFormation : ExtensionIdProvider<ClusterFormation>
 {
     public const string Section = "akka.cluster.quorum-formation";

@@ -9,7 +9,8 @@ using Akka.Discovery;
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>
-/// The Akka.Discovery method. HOCON files name this type, and Akka creates it once for each section. It registers this process at once.
+/// The Akka.Discovery method whose entries are leased keys in the ActorQuorum store. HOCON files name this type, and Akka creates one
+/// instance for each section. Unless the section is read-only, the constructor starts registering this process.
 /// </summary>
 internal sealed class QuorumServiceDiscovery : ServiceDiscovery
 {
@@ -30,7 +31,7 @@ internal sealed class QuorumServiceDiscovery : ServiceDiscovery
     }
 
     /// <summary>Returns the endpoints of a service, oldest first. The lookup's protocol is ignored.</summary>
-    /// <exception cref="QuorumException">The quorum did not answer in time. An outage never looks like an empty service.</exception>
+    /// <exception cref="QuorumException">ActorQuorum did not respond in time. An outage is never reported as an empty service.</exception>
     public override async Task<Resolved> Lookup(Lookup lookup, TimeSpan resolveTimeout)
     {
         var page = await ReadAsync(lookup.ServiceName, resolveTimeout).ConfigureAwait(false);

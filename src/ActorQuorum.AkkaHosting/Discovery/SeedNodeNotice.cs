@@ -5,12 +5,18 @@ using Akka.Hosting.Logging;
 
 namespace ActorQuorum.AkkaHosting.Discovery;
 
-/// <summary>Hides Akka's line that asks for a manual join. Akka logs it before any extension runs, and no setting turns it off.</summary>
+/// <summary>
+/// Suppresses Akka's log message "No seed-nodes configured", which asks for a manual join and is misleading when
+/// <see cref="ClusterFormation"/> joins automatically. Akka logs it before any extension runs, and no setting turns it off.
+/// </summary>
 internal sealed class SeedNodeNotice : LoggerFactoryLogger
 {
     private const string Text = "No seed-nodes configured";
 
-    /// <summary>Akka's own loggers use filters. The one for Microsoft's logging ignores them, so this class replaces it.</summary>
+    /// <summary>
+    /// Adds a log filter for Akka's own loggers. Akka.Hosting's <c>LoggerFactoryLogger</c> ignores filters, so it is replaced with this
+    /// subclass.
+    /// </summary>
     public static void Hide(AkkaConfigurationBuilder builder)
     {
         var filters = builder.Setups.OfType<LogFilterSetup>().LastOrDefault()?.Filters ?? [];

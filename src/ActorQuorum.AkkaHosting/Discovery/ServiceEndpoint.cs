@@ -6,7 +6,10 @@ using Akka.Configuration;
 
 namespace ActorQuorum.AkkaHosting.Discovery;
 
-/// <summary>An entry of a service. It is stored as JSON, so that programs in other languages can add entries too.</summary>
+/// <summary>
+/// One registered endpoint of a service in <see cref="QuorumServiceDiscovery"/>. It is stored as JSON, so that applications in other
+/// languages can register endpoints too.
+/// </summary>
 internal sealed record ServiceEndpoint(string Host, int? Port, string? PortName)
 {
     /// <summary>Escapes the name, so that the entries of the service "a/b" do not belong to the service "a".</summary>

@@ -7,7 +7,10 @@ using Akka.Event;
 
 namespace ActorQuorum.AkkaHosting.Discovery;
 
-/// <summary>Keeps an endpoint in the store until the actor system shuts down.</summary>
+/// <summary>
+/// Registers this process for <see cref="QuorumServiceDiscovery"/>: it keeps the endpoint in the store as a leased key until the actor
+/// system shuts down.
+/// </summary>
 #pragma warning disable CA1001 // The registration ends with the actor system, and the token source holds only memory.
 internal sealed class ServiceRegistration(ActorSystem system, string service, ServiceEndpoint endpoint, TimeSpan timeToLive)
 #pragma warning restore CA1001

@@ -3,7 +3,10 @@ using Akka.Configuration;
 
 namespace ActorQuorum.AkkaHosting.Discovery;
 
-/// <summary>Reads and writes the <c>time-to-live</c> of a leased key in HOCON.</summary>
+/// <summary>
+/// Reads, validates and formats the HOCON setting <c>time-to-live</c>, which is the TTL of the leased keys of service discovery and cluster
+/// formation.
+/// </summary>
 internal static class TimeToLiveSetting
 {
     private const string Name = "time-to-live";

@@ -7,10 +7,14 @@ using Akka.Routing;
 
 namespace ActorQuorum.AkkaHosting.Gates;
 
-/// <summary>Puts a <see cref="MessageGate"/> in front of every actor that starts at or below a registered path.</summary>
+/// <summary>
+/// The Akka extension that stops singletons and shards from processing messages once their process has lost its lease or leadership. It
+/// wraps the mailbox queue of every actor that starts at or below a registered path in a <see cref="GatedQueue"/>, which consults a
+/// <see cref="MessageGate"/> before each message.
+/// </summary>
 /// <remarks>
-/// Akka has no public way to intercept the messages of actors whose props and mailboxes belong to the program. So this class uses three
-/// private fields of Akka 1.5. If they are missing, nothing that needs a gate starts.
+/// Akka has no public way to intercept the messages of actors whose props and mailboxes the application defines, so this class uses three
+/// private fields of Akka 1.5. If they are missing, creating the extension fails, and no actor that needs a gate starts.
 /// </remarks>
 internal sealed class ActorGates : ActorProducerPluginBase, IExtension
 {
@@ -29,7 +33,7 @@ internal sealed class ActorGates : ActorProducerPluginBase, IExtension
     {
         if (context is not ActorCell { Mailbox: { MessageQueue: not GatedQueue } mailbox } cell) return;
 
-        // A router forwards messages without its mailbox, so it would pass the gate's own message on to a routee.
+        // Skip routers. A router bypasses its mailbox, so it would forward the gate's wake-up message to a routee.
         if (context.Props.RouterConfig is not (null or NoRouter)) return;
         for (var path = context.Self.Path; path is not null and not RootActorPath; path = path.Parent)
         {
@@ -55,7 +59,7 @@ internal sealed class ActorGates : ActorProducerPluginBase, IExtension
             var gates = new ActorGates();
             try
             {
-                // Fail here once, instead of once for each actor.
+                // Probe the private field now, so that a missing field fails once instead of once for each actor.
                 _ = GetQueue(system.Mailboxes.DeadLetterMailbox);
 
                 // The resolver's Register method is not safe while other actors start, and skips actor types that were already used.

@@ -7,9 +7,12 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Gates;
 
 /// <summary>
-/// Wraps an actor's message queue, which appears empty while the gate is closed. The actor can still be stopped, because system messages
-/// use another queue. Its remaining messages then become dead letters.
+/// Wraps an actor's mailbox queue so that it appears empty while a <see cref="MessageGate"/> is closed, which keeps a singleton or shard
+/// from working without its lease or leadership. <see cref="ActorGates"/> installs it.
 /// </summary>
+/// <remarks>
+/// The actor can still be stopped, because system messages use another queue. Its remaining messages then become dead letters.
+/// </remarks>
 internal sealed class GatedQueue(IMessageQueue inner, MessageGate gate, ActorCell actor) : IMessageQueue, IDequeBasedMessageQueueSemantics
 {
     private StrongBox<Envelope>? _lastMessage;
@@ -18,7 +21,7 @@ internal sealed class GatedQueue(IMessageQueue inner, MessageGate gate, ActorCel
 
     public int Count => inner.Count;
 
-    /// <summary>Makes the dispatcher look at the queue again.</summary>
+    /// <summary>Makes the dispatcher schedule the mailbox again, by sending a dummy message that <see cref="Enqueue"/> drops.</summary>
     public void Wake() => actor.Self.Tell(WakeUp.Instance, ActorRefs.NoSender);
 
     public void Enqueue(IActorRef receiver, Envelope envelope)
@@ -35,7 +38,7 @@ internal sealed class GatedQueue(IMessageQueue inner, MessageGate gate, ActorCel
     {
         if (Volatile.Read(ref _lastMessage) is { } last)
         {
-            // The mailbox processes the stop right after this message.
+            // Deliver the termination message despite the closed gate. The mailbox processes the stop right after this message.
             (envelope, _lastMessage) = (last.Value, null);
             actor.Stop();
             return true;

@@ -7,9 +7,13 @@ using Akka.Actor.Internal;
 namespace ActorQuorum.AkkaHosting.Leases;
 
 /// <summary>
-/// Closes permanently when the lease of a cluster singleton or a shard is lost. Akka only reacts to the loss callback, which is late after
-/// a pause. It also queues a singleton's termination message behind all other messages.
+/// The <see cref="MessageGate"/> for an Akka cluster singleton or shard that uses a <see cref="QuorumLease"/>. It closes permanently when
+/// the lease is lost, so that the actors below the lease's owner process no further messages.
 /// </summary>
+/// <remarks>
+/// Akka alone is not enough, because it reacts only to the loss callback, which is late after a process pause, and it queues a singleton's
+/// termination message behind all other messages.
+/// </remarks>
 internal sealed class LeaseGate(QuorumLock heldLock, ActorCell owner, TimeProvider time) : MessageGate
 {
     private const string SingletonManager = "Akka.Cluster.Tools.Singleton.ClusterSingletonManager";
@@ -56,7 +60,9 @@ internal sealed class LeaseGate(QuorumLock heldLock, ActorCell owner, TimeProvid
             $"{name.Name} {name.Version} lacks {expected}, so an actor could work after it has lost its lease. Upgrade ActorQuorum.");
     }
 
-    /// <summary>The manager sends only the termination message to its singleton.</summary>
+    /// <summary>
+    /// The sender identifies the termination message, because the singleton manager sends no other message to its singleton.
+    /// </summary>
     public override bool IsLastMessage(IActorRef? sender) => _isSingleton && Owner.Equals(sender) && IsLost;
 
     /// <summary>Keeps the gate open if the lock is still held, because a singleton works until its handover is complete.</summary>

@@ -7,18 +7,26 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Leases;
 
 /// <summary>
-/// A request to acquire a lease. Akka.Cluster treats a denied lease as final and may respond by shutting down all nodes.
-/// The request therefore retries while the quorum elects a leader, and waits for the lease to expire if the holder appears dead.
+/// One attempt of <see cref="QuorumLease"/> to acquire the lock behind an Akka lease. Akka.Cluster treats a denied lease as final and may
+/// respond by shutting down all nodes, so the request is denied only if the lock's holder is provably alive.
 /// </summary>
+/// <remarks>
+/// The request waits in the lock's queue, retrying through leader elections, while it polls the holder's lease:
+/// <list type="number">
+/// <item>If the holder keeps renewing its lease, or another holder takes over, the request is denied.</item>
+/// <item>If the holder has stopped renewing, the request keeps waiting until that lease expires.</item>
+/// <item>If the lock stays free, the request was lost in a leader change and is sent again.</item>
+/// </list>
+/// </remarks>
 /// <param name="locks">The locks of the actor system.</param>
 /// <param name="name">The name of the lock.</param>
-/// <param name="timeout">How long to retry while the quorum does not answer, or does not grant a free lock.</param>
-/// <param name="log">Logs why the quorum refuses the request, or null.</param>
+/// <param name="timeout">How long to retry while ActorQuorum does not respond, or does not grant a free lock.</param>
+/// <param name="log">Logs why ActorQuorum rejects the request, or null.</param>
 internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan timeout, ILoggingAdapter? log = null)
 {
     private readonly Backoff _retries = Backoff.Quick();
 
-    // Retry refused requests less often, because they keep failing until the cause is fixed.
+    // Retry rejected requests less often, because they keep failing until the cause is fixed.
     private static readonly TimeSpan s_refusedPause = TimeSpan.FromSeconds(1);
 
     // The delay before looking up the lock's holder. A free lock is usually acquired sooner, so no lookup is needed.
@@ -38,7 +46,7 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
 
     /// <summary>Acquires the lock.</summary>
     /// <returns>The lock, or null if another process holds it or the request was cancelled.</returns>
-    /// <exception cref="LeaseTimeoutException">The quorum did not answer or grant the lock in time. The lock is not held.</exception>
+    /// <exception cref="LeaseTimeoutException">ActorQuorum did not respond or grant the lock in time. The lock is not held.</exception>
     public async Task<QuorumLock?> RunAsync(CancellationToken cancellationToken)
     {
         while (true)
@@ -94,8 +102,8 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
         var (term, renewals) = (locks.Term, 0);
         while (true)
         {
-            // Reads can succeed while writes fail, so the time during which the lock stays free has a limit too.
-            // It leaves time for a second attempt, because an unanswered grant is given up only near the end of its time to live.
+            // Reads can succeed while writes fail, so also limit how long the lock may stay free. The limit adds one TTL to allow a second
+            // attempt, because a lease grant that gets no response times out only near the end of its TTL.
             _freeSince = previousHolder is null ? _freeSince ?? _time.GetTimestamp() : null;
             await PauseAsync(s_renewalPause, _freeSince, timeout + locks.TimeToLive, cancellationToken).AnyContext();
             var holder = await FindHolderAsync(cancellationToken).AnyContext();
@@ -108,7 +116,10 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
         }
     }
 
-    /// <summary>Waits, but throws as soon as the limit has passed since <paramref name="failingSince"/>.</summary>
+    /// <summary>
+    /// Waits for <paramref name="pause"/>, but throws a timeout as soon as <paramref name="limit"/> has elapsed since
+    /// <paramref name="failingSince"/>.
+    /// </summary>
     private async Task PauseAsync(TimeSpan pause, long? failingSince, TimeSpan limit, CancellationToken cancellationToken)
     {
         var remaining = failingSince is { } start ? limit - _time.GetElapsedTime(start) : TimeSpan.MaxValue;

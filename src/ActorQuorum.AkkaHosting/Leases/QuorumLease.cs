@@ -13,9 +13,9 @@ namespace ActorQuorum.AkkaHosting;
 /// and cluster sharding then create it by name.
 /// </summary>
 /// <remarks>
-/// The owner is the actor system instance, not its address. A process that restarts on the same port must therefore wait until its
-/// old leases expire. The lease of the split-brain resolver also records the unreachable members in the store, and never goes to a
-/// recorded member (docs/reference/akka-cluster.md).
+/// The owner is the actor system instance, not its address. A process that restarts on the same port must therefore wait until its old
+/// leases expire. The lease of the split-brain resolver also records the unreachable members in the store, and is never granted to a member
+/// that has been recorded there (docs/reference/akka-cluster.md).
 /// </remarks>
 #pragma warning disable CA1001 // Akka.Coordination does not dispose leases, and the fields hold only memory.
 public sealed class QuorumLease : Lease
@@ -99,7 +99,7 @@ public sealed class QuorumLease : Lease
         {
             if (release.IsCancellationRequested) return false;
 
-            // This can fail, so it comes before the lock is taken.
+            // Installing the gates can fail, so do it before the lock is acquired.
             var gates = owner is null ? null : ActorGates.For(_system);
             var isAcquired = _decision is null
                 ? await AcquireLockAsync(release).AnyContext() is not null
@@ -141,7 +141,8 @@ public sealed class QuorumLease : Lease
         }
         finally
         {
-            // A refused resolver never releases its lease. Release it in the background, because the quorum may not answer.
+            // A resolver that is denied its lease never calls Release. Release the lock in the background, because ActorQuorum may not
+            // respond.
             if (!isAcquired && _heldLock is { } heldLock)
             {
                 _heldLock = null;

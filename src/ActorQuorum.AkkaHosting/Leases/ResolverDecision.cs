@@ -6,26 +6,32 @@ using Akka.Coordination;
 
 namespace ActorQuorum.AkkaHosting.Leases;
 
-/// <summary>
-/// Makes the split-brain resolver's decision permanent. The resolver downs the unreachable members as soon as it has its lease, and relies
-/// on the other side being refused. But a lock can expire or be released. So the resolver gets the lease only after the unreachable
-/// members are recorded in the store, and a recorded member never gets it.
-/// </summary>
+/// <summary>Makes the decision of Akka's split-brain resolver permanent, on behalf of <see cref="QuorumLease"/>.</summary>
+/// <remarks>
+/// The resolver downs the unreachable members as soon as it has its lease, and relies on the other side of the partition being denied the
+/// lease. A lock alone cannot guarantee that, because it can expire or be released. The lease is therefore granted in three steps:
+/// <list type="number">
+/// <item>Check that this member is not recorded in the store as removed.</item>
+/// <item>Acquire the lock.</item>
+/// <item>Record the unreachable members as removed, so that they can never get the lease.</item>
+/// </list>
+/// </remarks>
 /// <param name="membership">The membership of the resolver's actor system.</param>
-/// <param name="timeout">How long to retry while the quorum does not answer.</param>
+/// <param name="timeout">How long to retry while ActorQuorum does not respond.</param>
 internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan timeout)
 {
     private const int MaxAttempts = 3;
     private readonly Backoff _retries = Backoff.Quick();
 
-    // A downed member spreads the news for up to five seconds before it shuts down.
+    // A downed member gossips its status for up to five seconds before it shuts down.
     private static readonly TimeSpan s_shutdownTimeout = TimeSpan.FromSeconds(10);
 
     private UniqueAddress[] _unreachableAtDecision = [];
 
     /// <summary>
-    /// Returns whether the unreachable members are already recorded, and remembers them for <see cref="AcquireAsync"/>. The resolver
-    /// checks its lease when it decides. It may request the lease seconds later, and then downs these members even if they are back.
+    /// Returns whether all unreachable members are already recorded as removed, and remembers them for <see cref="AcquireAsync"/>. They
+    /// must be remembered because the resolver checks its lease when it decides, but may request the lease seconds later, and then downs
+    /// these members even if they are reachable again.
     /// </summary>
     public bool CheckRecorded()
     {
@@ -34,11 +40,14 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
         return !membership.IsRemoved && unreachable.All(membership.IsRecorded);
     }
 
-    /// <summary>Acquires the lock and records the decision. The lock excludes resolvers of releases that do not read the record.</summary>
-    /// <param name="acquireLock">Returns the lock, or null if it is refused. It is called again if the lock is lost too early.</param>
+    /// <summary>
+    /// Acquires the lock and records the decision. The lock is still needed to exclude resolvers of earlier releases, which do not read the
+    /// record.
+    /// </summary>
+    /// <param name="acquireLock">Returns the lock, or null if it is denied. It is called again if the lock is lost too early.</param>
     /// <param name="release">Cancelled when the lease is released.</param>
     /// <returns>Whether this side of the partition survives. If not, the caller must release the lock.</returns>
-    /// <exception cref="LeaseTimeoutException">The quorum did not answer in time. The caller must release the lock.</exception>
+    /// <exception cref="LeaseTimeoutException">ActorQuorum did not respond in time. The caller must release the lock.</exception>
     public async Task<bool> AcquireAsync(Func<Task<QuorumLock?>> acquireLock, CancellationToken release)
     {
         UniqueAddress[] losers = [.. Interlocked.Exchange(ref _unreachableAtDecision, []).Union(GetUnreachable())];
@@ -65,8 +74,8 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
     }
 
     /// <summary>
-    /// A refused resolver downs all members that it can reach. If only some links are broken, that includes survivors. In this case,
-    /// the refusal must wait until this member has shut down.
+    /// Delays the denial of the lease until this member has shut down, if it can still reach a surviving member. A denied resolver downs
+    /// all members that it can reach, which includes survivors when only some links are broken.
     /// </summary>
     public async Task DelayRefusalAsync(CancellationToken release)
     {

@@ -6,10 +6,12 @@ using Akka.Event;
 
 namespace ActorQuorum.AkkaHosting.Membership;
 
-/// <summary>
-/// Tracks whether an actor system still belongs to its Akka.Cluster. If the split-brain resolver uses the quorum's lease, this class also
-/// records removed members in the store, and downs this member once it is recorded there.
-/// </summary>
+/// <summary>The Akka extension that tracks whether this actor system still belongs to its Akka.Cluster.</summary>
+/// <remarks>
+/// If the split-brain resolver uses a <see cref="QuorumLease"/>, the extension also maintains a list of removed members in the store (see
+/// <see cref="RemovalRecord"/>). It reads that list every second and downs this member when it is listed, so that a member on the losing
+/// side of a partition shuts down even though no gossip reaches it.
+/// </remarks>
 #pragma warning disable CA1001 // Akka does not dispose extensions, and the token source holds only memory.
 internal sealed class ClusterMembership : IExtension
 #pragma warning restore CA1001
@@ -30,7 +32,7 @@ internal sealed class ClusterMembership : IExtension
     {
         _system = system;
 
-        // The key must not start with "LOCK/", because earlier releases would count it as the lock's holder.
+        // The key must not start with the lock's name and a slash, because earlier releases would mistake it for the lock's holder.
         if (ResolverSettings.FindLeaseName(system) is { } leaseName)
         {
             var key = $"{ResolverSettings.GetLockName(leaseName)}-removed";
@@ -53,22 +55,22 @@ internal sealed class ClusterMembership : IExtension
 
     public static ClusterMembership For(ActorSystem system) => system.WithExtension<ClusterMembership, Provider>();
 
-    /// <summary>Whether the member was in the store's list when this system last read it.</summary>
+    /// <summary>Whether the member was in the store's list of removed members when this system last read it.</summary>
     public bool IsRecorded(UniqueAddress member) => _record is { IsValueCreated: true } && _record.Value.Known.Contains(GetId(member));
 
     /// <summary>Checks the store for this member's removal.</summary>
     /// <returns>False if this member was removed.</returns>
-    /// <exception cref="QuorumException">The store did not answer.</exception>
+    /// <exception cref="QuorumException">The store did not respond.</exception>
     public Task<bool> IsMemberAsync(CancellationToken cancellationToken) => TryRecordAsync([], cancellationToken);
 
     /// <summary>Records the removal of other members, unless this member was removed first.</summary>
     /// <returns>False if this member was removed.</returns>
-    /// <exception cref="QuorumException">The store did not answer. Retrying is safe.</exception>
+    /// <exception cref="QuorumException">The store did not respond. Retrying is safe.</exception>
     public async Task<bool> TryRecordAsync(IEnumerable<UniqueAddress> members, CancellationToken cancellationToken)
     {
         if (_record is null) return !IsRemoved;
 
-        // A resolver that downs all members affects only its own side of a partition. So a downed member must not record others.
+        // A downed member must not record others, because a resolver that downs all members decides only for its own side of the partition.
         string[] ids = IsRemoved ? [] : [.. members.Select(GetId)];
         if (!await _record.Value.TryAddAsync(ids, cancellationToken).ConfigureAwait(false)) DownSelf();
         return !IsRemoved;
@@ -82,7 +84,7 @@ internal sealed class ClusterMembership : IExtension
 
     public void MarkRemoved() => _ = _removed.CancelAsync();
 
-    /// <summary>Treats this member as removed once the condition is true. It must then stay true.</summary>
+    /// <summary>Treats this member as removed once the condition is true. The condition must never become false again.</summary>
     public void RemoveWhen(Func<bool> hasExpired) => _hasExpired = hasExpired;
 
     /// <summary>The id includes the system's uid, so a process that restarts on the same port is a different member.</summary>

@@ -3,7 +3,10 @@ using Akka.Cluster;
 
 namespace ActorQuorum.AkkaHosting.Membership;
 
-/// <summary>Reports the members that the Akka.Cluster removes, whether the resolver or an operator downed them.</summary>
+/// <summary>
+/// An actor that subscribes to Akka.Cluster events and reports removed members to <see cref="ClusterMembership"/>, which records them in
+/// the store. It covers members that an operator downed as well as those that the split-brain resolver downed.
+/// </summary>
 internal sealed class RemovalListener(ClusterMembership membership) : UntypedActor
 {
     private readonly Cluster _cluster = Cluster.Get(Context.System);
@@ -27,7 +30,7 @@ internal sealed class RemovalListener(ClusterMembership membership) : UntypedAct
                 _unreachable.Remove(member.UniqueAddress);
                 break;
             case ClusterEvent.MemberRemoved { Member: var member, PreviousStatus: var status }:
-                // A member that left while it was reachable knows about its removal.
+                // A member that left gracefully while it was reachable knows about its removal, so it need not be recorded.
                 var wasUnreachable = _unreachable.Remove(member.UniqueAddress);
                 if (status == MemberStatus.Down || (status == MemberStatus.Exiting && wasUnreachable))
                     membership.RecordLater(member.UniqueAddress);

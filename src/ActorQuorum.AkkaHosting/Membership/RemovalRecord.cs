@@ -3,8 +3,9 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.AkkaHosting.Membership;
 
 /// <summary>
-/// One member's access to the stored <see cref="RemovedMembers"/>. A member can add others only while it is not listed itself.
-/// Therefore two sides of a partition can never remove each other.
+/// Reads and updates the list of an Akka.Cluster's <see cref="RemovedMembers"/> in the store, on behalf of one member. Updates use
+/// compare-and-swap, and a member can add others only while it is not listed itself, so the two sides of a partition can never remove each
+/// other.
 /// </summary>
 /// <param name="store">The store.</param>
 /// <param name="key">The key of the list.</param>
@@ -17,12 +18,12 @@ internal sealed class RemovalRecord(QuorumStore store, Bytes key, string self)
     /// <summary>The list that this member last read or wrote.</summary>
     public RemovedMembers Known => _lastRead ?? RemovedMembers.None;
 
-    /// <summary>Called when the user has no permission for the key. The resolver's lock then decides alone.</summary>
+    /// <summary>Called when the user has no permission for the key. The split-brain resolver then relies on its lock alone.</summary>
     public Action? OnDenied { get; init; }
 
     /// <summary>Reads the list, and adds the given members in one decision unless they are already listed.</summary>
     /// <returns>False if this member was removed. Nothing is written in that case.</returns>
-    /// <exception cref="QuorumException">The store did not answer. Retrying is safe.</exception>
+    /// <exception cref="QuorumException">The store did not respond. Retrying is safe.</exception>
     public async Task<bool> TryAddAsync(IReadOnlyCollection<string> members, CancellationToken cancellationToken)
     {
         try
@@ -44,7 +45,7 @@ internal sealed class RemovalRecord(QuorumStore store, Bytes key, string self)
             var entry = await store.GetAsync(key, cancellationToken: cancellationToken).ConfigureAwait(false);
             var removed = RemovedMembers.From(entry);
 
-            // A decision that was dropped before this member read it may have listed this member.
+            // The list is bounded. If it has dropped a decision that this member never read, assume that the decision removed this member.
             if (removed.Contains(self) || removed.LatestDropped > previous?.Latest) _isSelfRemoved = true;
             _lastRead = removed;
             if (_isSelfRemoved) break;

@@ -4,15 +4,16 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.AkkaHosting.Membership;
 
 /// <summary>
-/// The members that an Akka.Cluster has removed most recently. The stored form has one line per decision, oldest first: the decision's
-/// number, and then its members, separated by spaces.
+/// An immutable, bounded list of the members that an Akka.Cluster has removed most recently, which <see cref="RemovalRecord"/> keeps in one
+/// key of the store. A decision is one numbered group of members that were removed together.
 /// </summary>
+/// <remarks>The stored form has one line per decision, oldest first: its number followed by its members, separated by spaces.</remarks>
 internal sealed class RemovedMembers
 {
     /// <summary>The oldest decisions are dropped when the list has more members than this.</summary>
     public const int MaxMembers = 256;
 
-    // Keeps a very large decision until the surviving members have read it.
+    // At least this many decisions are kept, so that the surviving members can read a very large decision before it is dropped.
     private const int MinDecisions = 8;
 
     private readonly List<Decision> _decisions;

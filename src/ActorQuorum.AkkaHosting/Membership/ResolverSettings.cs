@@ -2,12 +2,18 @@ using Akka.Actor;
 
 namespace ActorQuorum.AkkaHosting.Membership;
 
-/// <summary>Reads the settings of Akka.Cluster's split-brain resolver.</summary>
+/// <summary>
+/// Reads the settings of Akka.Cluster's split-brain resolver to find out whether it uses a <see cref="QuorumLease"/>, and maps Akka lease
+/// names to lock names.
+/// </summary>
 internal static class ResolverSettings
 {
     private const string Section = "akka.cluster.split-brain-resolver";
 
-    /// <summary>Escapes slashes, because lease names contain actor paths and a lock named "a/b" would also block the lock "a".</summary>
+    /// <summary>
+    /// Escapes slashes, because lease names contain actor paths, and the keys of a lock named "a/b" would lie under the prefix of the lock
+    /// "a".
+    /// </summary>
     public static string GetLockName(string leaseName) =>
         leaseName.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);
 

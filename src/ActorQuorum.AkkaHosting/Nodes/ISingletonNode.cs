@@ -4,7 +4,10 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.AkkaHosting.Nodes;
 
-/// <summary>The node that hosts quorum singletons. The members are those of <see cref="QuorumNode"/>.</summary>
+/// <summary>
+/// The part of <see cref="QuorumNode"/> that quorum singletons (actors that run only on the Raft leader) depend on, so that tests can
+/// substitute the node. See <see cref="QuorumNode"/> for the members.
+/// </summary>
 internal interface ISingletonNode
 {
     QuorumStore Store { get; }
@@ -19,10 +22,11 @@ internal interface ISingletonNode
 
     Task<DebugReport> InspectAsync(CancellationToken cancellationToken);
 
-    /// <summary>Hands over to <paramref name="successor"/>, or to the most up-to-date follower by default.</summary>
+    /// <summary>Transfers leadership to <paramref name="successor"/>, or by default to the most up-to-date follower.</summary>
     Task<bool> HandOverAsync(TimeSpan timeout, MemberId successor = default);
 }
 
+/// <summary>Adapts a real <see cref="QuorumNode"/> to <see cref="ISingletonNode"/>.</summary>
 internal sealed class SingletonNode(QuorumNode node) : ISingletonNode
 {
     public QuorumStore Store => node.Store;

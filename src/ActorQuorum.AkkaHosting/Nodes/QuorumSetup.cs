@@ -37,7 +37,7 @@ public sealed class QuorumSetup : Setup
 
     private QuorumSetup(Func<ActorSystem, QuorumNode> findNode) => _findNode = findNode;
 
-    /// <summary>Uses the node that <c>AddActorQuorum</c> has added to the program's services.</summary>
+    /// <summary>Uses the node that <c>AddActorQuorum</c> has registered in the application's service provider.</summary>
     internal static QuorumSetup FromServices { get; } = new(static system =>
         DependencyResolver.For(system).Resolver.GetService<QuorumNode>()
         ?? throw new InvalidOperationException("No node is registered: call services.AddActorQuorum(...) before services.AddAkka(...)."));

@@ -10,7 +10,13 @@ using Akka.Persistence;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Erases persistence IDs, and manages the clusters of a journal. Every method is safe to retry after an interruption.</summary>
+/// <summary>
+/// Administers an Akka.Persistence journal that is stored in ActorQuorum: it erases persistence IDs, and manages the clusters over which
+/// the journal is sharded. Every method is safe to retry after an interruption.
+/// </summary>
+/// <remarks>
+/// A journal is divided into 1,024 slices (hash partitions of the persistence IDs), and each slice is written to one cluster.
+/// </remarks>
 public sealed class JournalAdmin
 {
     private const string NoSnapshots = "akka.persistence.no-snapshot-store";
@@ -22,10 +28,10 @@ public sealed class JournalAdmin
     private readonly PluginStore _store;
     private readonly ActorSystem _system;
 
-    /// <summary>The snapshot store of this journal's actors, if that is another kind of plugin.</summary>
+    /// <summary>The plugin ID of the default snapshot store if it is not ActorQuorum's, or null.</summary>
     private readonly string? _foreignSnapshots;
 
-    /// <summary>The journal's router, and that of the snapshot store if it has another key prefix.</summary>
+    /// <summary>The journal's router, followed by the snapshot store's if it has a different key prefix.</summary>
     private readonly List<JournalRouter> _routers;
 
     /// <summary>Manages the journal and the snapshot store of one instance of the plugins.</summary>
@@ -56,17 +62,23 @@ public sealed class JournalAdmin
     /// <summary>Returns the journal's clusters and whether each can serve it, waiting up to 5 seconds for a response.</summary>
     /// <param name="cancellationToken">Stops the wait.</param>
     /// <returns>The clusters, in the order in which they were added.</returns>
-    /// <exception cref="QuorumException">The journal's map could not be read from any cluster.</exception>
+    /// <exception cref="QuorumException">The assignment of slices to clusters could not be read from any cluster.</exception>
     public async Task<IReadOnlyList<JournalClusterStatus>> GetClustersAsync(CancellationToken cancellationToken = default) =>
         await JournalSurvey.RunAsync(_routers[0], s_surveyTimeout, cancellationToken).ConfigureAwait(false);
 
     /// <summary>
-    /// Adds a cluster to the journal and assigns it a share of the slices, while the actors run. Stored events stay where they are. If
-    /// the journal already has a cluster of this name, the call only completes unfinished moves, so every replica can call it at startup.
+    /// Adds a cluster to the journal and assigns it a share of the slices, while the actors keep running. Stored events stay where they
+    /// are. If the journal already has a cluster of this name, the call only completes unfinished moves, so every replica of your
+    /// application can call it at startup.
     /// </summary>
-    /// <param name="name">The cluster's name. Without endpoints, every replica must name it in its <see cref="JournalClusters"/>.</param>
+    /// <param name="name">
+    /// The cluster's name. If you pass no endpoints, every replica must configure this name in its <see cref="JournalClusters"/>.
+    /// </param>
     /// <param name="endpoints">The cluster's client addresses, such as <c>10.0.1.1:2391,10.0.1.2:2391</c>, or null.</param>
-    /// <param name="relieves">A cluster whose slices all move, for example because it is full. Null takes some from each cluster.</param>
+    /// <param name="relieves">
+    /// The name of a cluster whose slices all move to the new cluster, for example because it is full. If null, each cluster contributes
+    /// some slices.
+    /// </param>
     /// <param name="cancellationToken">Stops the work.</param>
     /// <returns>The journal's clusters.</returns>
     /// <exception cref="QuorumException">A cluster does not respond, or the new cluster already has data of this journal.</exception>
@@ -75,7 +87,7 @@ public sealed class JournalAdmin
     {
         ArgumentNullException.ThrowIfNull(name);
 
-        // The constructor checks the addresses, and does not connect.
+        // Validate the addresses. The constructor parses them without connecting.
         if (endpoints is not null) new QuorumClient(endpoints).Dispose();
         foreach (var router in _routers)
         {
@@ -86,11 +98,14 @@ public sealed class JournalAdmin
         return JournalSurvey.Describe(_routers[0].Current!);
     }
 
-    /// <summary>Lets a restored or replaced cluster serve its slices again, without the events that it has lost.</summary>
+    /// <summary>
+    /// Accepts that a cluster was restored from a backup or replaced, so that it serves its slices again without the events that it has
+    /// lost.
+    /// </summary>
     /// <param name="name">The cluster's name.</param>
     /// <param name="cancellationToken">Stops the work.</param>
     /// <returns>A task that completes when the cluster serves the journal again.</returns>
-    /// <exception cref="QuorumException">A cluster does not respond, or the name leads to a different cluster.</exception>
+    /// <exception cref="QuorumException">A cluster does not respond, or the name refers to a different cluster.</exception>
     public async Task AcceptClusterAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
@@ -125,7 +140,8 @@ public sealed class JournalAdmin
     {
         ArgumentNullException.ThrowIfNull(persistenceId);
 
-        // The local store has no snapshots without its directory, and does not start if it cannot create that directory.
+        // Skip Akka's local snapshot store if its directory does not exist. It then has no snapshots, and would fail to start if it cannot
+        // create the directory.
         var hasForeign = _foreignSnapshots is not null
             && (_foreignSnapshots != LocalSnapshots || Directory.Exists(_system.Settings.Config.GetString($"{LocalSnapshots}.dir")));
         var erased = await ExplainAsync(RunAsync(), "erase", persistenceId).ConfigureAwait(false);
@@ -135,7 +151,8 @@ public sealed class JournalAdmin
 
         async Task<ErasedId> RunAsync()
         {
-            // A delete for an unused ID shows whether the plugin works, while the real ID can still recover.
+            // First delete an unused ID to test the other plugin, so that a broken plugin fails the call before the real ID becomes
+            // unrecoverable.
             if (hasForeign) await DeleteAsync($"probe-{Scheduler.NewId()}", "This call has erased nothing").ConfigureAwait(false);
             var eraser = new IdEraser(_routers[0], persistenceId)
             {
@@ -153,7 +170,7 @@ public sealed class JournalAdmin
         }
     }
 
-    /// <summary>Returns the plugin's error, or null.</summary>
+    /// <summary>Deletes a persistence ID's snapshots from the other plugin. Returns that plugin's error, or null on success.</summary>
     private async Task<Exception?> TryDeleteForeignSnapshotsAsync(string persistenceId, CancellationToken cancellationToken)
     {
         var plugin = Akka.Persistence.Persistence.Instance.Apply(_system).SnapshotStoreFor(_foreignSnapshots);

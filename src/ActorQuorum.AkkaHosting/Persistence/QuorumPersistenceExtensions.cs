@@ -36,7 +36,9 @@ public static class QuorumPersistenceExtensions
         return builder.WithQuorumPersistence(options);
     }
 
-    /// <summary>Configures how the application reaches the additional clusters of a journal that spans several.</summary>
+    /// <summary>
+    /// Configures how the application connects to the additional clusters of a journal that is sharded over several clusters.
+    /// </summary>
     /// <param name="builder">The builder.</param>
     /// <param name="clusters">The clusters. A later call replaces them.</param>
     /// <returns>The same builder.</returns>
@@ -55,7 +57,7 @@ public static class QuorumPersistenceExtensions
             PluginSettings.GetDefaults(options.Identifier).GetConfig(options.SnapshotPluginId);
     }
 
-    /// <summary>Akka.Persistence.Hosting needs such options to add event adapters.</summary>
+    /// <summary>The journal options that Akka.Persistence.Hosting requires in order to add event adapters.</summary>
     private sealed class AdapterOptions(QuorumPersistenceOptions options) : JournalOptions(options.IsDefault)
     {
         public override string Identifier { get; set; } = options.Identifier;

@@ -5,10 +5,15 @@ using Akka.Persistence.Hosting;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Describes one instance of the journal, the snapshot store and the read journal.</summary>
+/// <summary>
+/// Configures one set of ActorQuorum's Akka.Persistence plugins: a journal, a snapshot store and a read journal. Pass it to
+/// <c>WithQuorumPersistence</c>, or call <see cref="ToConfig"/> if you do not use Akka.Hosting.
+/// </summary>
 public sealed class QuorumPersistenceOptions
 {
-    /// <summary>The last part of the plugin IDs. The default is <c>actorquorum</c>. Each additional instance needs its own.</summary>
+    /// <summary>
+    /// The last segment of the plugin IDs. The default is <c>actorquorum</c>. Each additional set of plugins needs its own identifier.
+    /// </summary>
     /// <exception cref="ArgumentException">The value is not 1 to 64 letters, digits, hyphens and underscores.</exception>
     public string Identifier
     {
@@ -18,7 +23,10 @@ public sealed class QuorumPersistenceOptions
             : throw new ArgumentException($"'{value}' is not an identifier: use 1 to 64 letters, digits, hyphens and underscores.");
     } = PluginSettings.DefaultIdentifier;
 
-    /// <summary>Separates applications that share a cluster. If null, the setting <c>key-prefix</c> or the identifier is used.</summary>
+    /// <summary>
+    /// The prefix of the plugins' keys, which separates applications that share a cluster. If null, the setting <c>key-prefix</c> is used,
+    /// which defaults to the identifier.
+    /// </summary>
     /// <exception cref="ArgumentException">The value is not 1 to 64 letters, digits, dots, hyphens and underscores.</exception>
     public string? KeyPrefix
     {
@@ -28,7 +36,7 @@ public sealed class QuorumPersistenceOptions
             : throw new ArgumentException($"'{value}' is not a key prefix: {PersistenceKeys.NameRule}.");
     }
 
-    /// <summary>Whether actors that name no plugin use this instance. The default is true.</summary>
+    /// <summary>Whether these are the default plugins, which actors use unless they set a plugin ID. The default is true.</summary>
     public bool IsDefault { get; set; } = true;
 
     /// <summary>Adds event adapters and a health check to the journal. Only <c>WithQuorumPersistence</c> calls it.</summary>

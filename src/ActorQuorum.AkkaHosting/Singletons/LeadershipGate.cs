@@ -5,9 +5,15 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.AkkaHosting.Singletons;
 
 /// <summary>
-/// Open while no other node can have started its singleton. The node's role cannot tell this, because it is out of date after a pause.
-/// A linearizable read proves that no other leader was elected before the read was sent, and a new leader delays its work.
+/// The <see cref="MessageGate"/> of a <see cref="QuorumSingleton"/>. It implements a leader lease: the gate is open only while no other
+/// node can have started the singleton.
 /// </summary>
+/// <remarks>
+/// The node's role is not enough, because it is out of date after a process pause. Instead, the gate relies on two facts. A linearizable
+/// read proves that no other leader was elected before the read was sent, and a new leader waits for
+/// <see cref="ISingletonNode.SuccessorWorkDelay"/> before it starts its singletons. Each successful read therefore keeps the gate open for
+/// most of that delay.
+/// </remarks>
 internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, TimeProvider time) : MessageGate
 {
     // Another node's clock may run faster than the local clock, so the gate closes slightly early.
@@ -20,7 +26,7 @@ internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, 
     private readonly HashSet<GatedQueue> _waiting = [];
     private long _openUntil = long.MinValue;
 
-    // A gate without a time limit closes when a second member is added.
+    // The sole member of a cluster has no time limit (long.MaxValue). Its gate closes when a second member is added.
     public override bool IsOpen => Volatile.Read(ref _openUntil) is var until
         && (until == long.MaxValue ? node.SuccessorWorkDelay == TimeSpan.Zero : time.GetTimestamp() < until);
 
@@ -29,7 +35,7 @@ internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, 
         lock (_gate) _waiting.Add(queue);
     }
 
-    /// <summary>Confirms the leadership once.</summary>
+    /// <summary>Confirms the leadership with one linearizable read, and extends the time for which the gate is open.</summary>
     /// <returns>Whether the gate is open.</returns>
     public async Task<bool> ConfirmAsync(CancellationToken cancellationToken)
     {
@@ -43,7 +49,7 @@ internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, 
             return IsOpen;
         }
 
-        // A former leader forwards the read to its successor.
+        // Check the role too, because the read also succeeds on a former leader, which forwards it to its successor.
         if (node.Status is { Role: Role.Leader } status && status.Term == term)
             OpenUntil(delay > TimeSpan.Zero ? sentAt + (long)(delay.TotalSeconds * OpenFraction * time.TimestampFrequency) : long.MaxValue);
         return IsOpen;

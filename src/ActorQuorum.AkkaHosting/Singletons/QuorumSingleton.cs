@@ -8,7 +8,17 @@ using Akka.Event;
 
 namespace ActorQuorum.AkkaHosting.Singletons;
 
-/// <summary>Runs an actor while this node is the leader, and publishes its path for the proxies.</summary>
+/// <summary>Implements <c>WithQuorumSingleton</c>: runs an actor only while the node in this process is the Raft leader.</summary>
+/// <remarks>
+/// In each term in which the node leads:
+/// <list type="number">
+/// <item>Check that the Akka.Cluster has not removed this process, and confirm the leadership.</item>
+/// <item>Start the actor behind a <see cref="LeadershipGate"/>, and publish its path in the store for each node's
+/// <see cref="SingletonProxy"/>.</item>
+/// <item>Restart the actor if it stops.</item>
+/// <item>When the leadership ends, stop the actor and delete its path.</item>
+/// </list>
+/// </remarks>
 internal sealed class QuorumSingleton(ActorSystem system, ISingletonNode node, string name, Func<long, Props> props, TimeProvider time)
 {
     private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(50);
@@ -81,7 +91,10 @@ internal sealed class QuorumSingleton(ActorSystem system, ISingletonNode node, s
         }
     }
 
-    /// <summary>Asks the store, because a removed process can become the leader before its periodic check notices the removal.</summary>
+    /// <summary>
+    /// Whether this process still belongs to its Akka.Cluster. It reads the store, because a removed process can become the leader before
+    /// its periodic check notices the removal.
+    /// </summary>
     private async Task<bool> IsMemberAsync(CancellationToken leadershipToken)
     {
         try

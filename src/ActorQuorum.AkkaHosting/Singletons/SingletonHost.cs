@@ -8,8 +8,9 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Singletons;
 
 /// <summary>
-/// Stops the quorum singletons of an actor system when the system shuts down or its Akka.Cluster removes it. The node then gives up its
-/// leadership, because the singletons would otherwise run nowhere.
+/// The Akka extension that runs an actor system's <see cref="QuorumSingleton"/> instances, and stops them when the system shuts down or is
+/// removed from its Akka.Cluster. It then transfers the node's leadership, because the singletons run only on the leader and would
+/// otherwise run nowhere.
 /// </summary>
 #pragma warning disable CA1001 // Akka does not dispose extensions, and the token source holds only memory.
 internal sealed class SingletonHost : IExtension
@@ -48,7 +49,7 @@ internal sealed class SingletonHost : IExtension
         }
     }
 
-    /// <summary>Stops all singletons permanently, and hands over the leadership.</summary>
+    /// <summary>Stops all singletons permanently, and transfers the leadership.</summary>
     public Task StopOnceAsync()
     {
         lock (_gate) return _stopTask ??= Scheduler.Run(StopAsync);
@@ -62,7 +63,9 @@ internal sealed class SingletonHost : IExtension
         _ = AvoidLeadershipAsync();
     }
 
-    /// <summary>Hands over again if the node is elected. The pause grows, because all other nodes may be doing the same.</summary>
+    /// <summary>
+    /// Transfers the leadership again whenever the node is re-elected. The delay grows, because all other nodes may be doing the same.
+    /// </summary>
     private async Task AvoidLeadershipAsync()
     {
         var pause = s_firstPause;
@@ -76,7 +79,9 @@ internal sealed class SingletonHost : IExtension
         }
     }
 
-    /// <summary>Prefers the next voter by name, so that two stopping nodes do not pass the leadership back and forth.</summary>
+    /// <summary>
+    /// Transfers the leadership, preferably to the next connected voter by name, so that two stopping nodes do not pass it back and forth.
+    /// </summary>
     private async Task HandOverAsync()
     {
         if (_node.Status.Role != Role.Leader) return;

@@ -4,7 +4,10 @@ using Akka.Event;
 
 namespace ActorQuorum.AkkaHosting.Singletons;
 
-/// <summary>Forwards messages to a singleton on any node, and buffers a limited number while no singleton is running.</summary>
+/// <summary>
+/// The actor through which an application sends messages to a <see cref="QuorumSingleton"/> on whichever node is the leader. It watches the
+/// singleton's location in the store, and buffers up to 1,000 messages while no singleton is running in the current term.
+/// </summary>
 #pragma warning disable CA1001 // Akka does not dispose actors. PostStop cancels the tasks, and the token source holds only memory.
 internal sealed class SingletonProxy : UntypedActor
 #pragma warning restore CA1001

@@ -4,7 +4,10 @@ using Akka.Dispatch.SysMsg;
 
 namespace ActorQuorum.AkkaHosting.Singletons;
 
-/// <summary>Waits for a local actor to stop. Akka's <c>WatchAsync</c> always uses the thread pool, so it cannot be simulated.</summary>
+/// <summary>
+/// A minimal actor reference that uses DeathWatch to wait for a local actor to stop. It replaces Akka's <c>WatchAsync</c>, which always
+/// uses the thread pool and therefore cannot run in the deterministic simulation.
+/// </summary>
 internal sealed class TerminationWatch(IActorRefProvider provider) : MinimalActorRef
 {
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -13,7 +16,10 @@ internal sealed class TerminationWatch(IActorRefProvider provider) : MinimalActo
 
     public override IActorRefProvider Provider => provider;
 
-    /// <summary>Also ends with the actor system, which may stop without sending the notification.</summary>
+    /// <summary>
+    /// Completes when the actor has stopped, or when the actor system has terminated, because the system may stop without sending the
+    /// notification.
+    /// </summary>
     public static async Task WaitAsync(ActorSystem system, IActorRef actor)
     {
         var watched = (IInternalActorRef)actor;

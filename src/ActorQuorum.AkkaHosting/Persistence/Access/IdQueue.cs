@@ -1,6 +1,9 @@
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
 
-/// <summary>Runs the operations of each persistence id one after another, in the order of the calls.</summary>
+/// <summary>
+/// A per-key asynchronous queue for the persistence plugins. Operations on the same persistence ID run one at a time in call order, while
+/// operations on different IDs run concurrently.
+/// </summary>
 /// <remarks>The queue has no limit of its own. Akka cancels each operation after <c>circuit-breaker.call-timeout</c>.</remarks>
 internal sealed class IdQueue
 {

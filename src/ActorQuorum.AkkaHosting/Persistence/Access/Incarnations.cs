@@ -6,17 +6,27 @@ using Akka.Persistence;
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
 
 /// <summary>
-/// Lets the journal and the snapshot store of an actor share its <see cref="Incarnation"/>. Akka gives the plugins only persistence ids,
-/// but their messages name the actor. An entry lives as long as the actor's reference.
+/// Maps each persistent actor to its current <see cref="Incarnation"/> (the plugins' state for one run of the actor, from its recovery
+/// until it stops or restarts), so that the journal and the snapshot store share that state.
 /// </summary>
+/// <remarks>
+/// Akka passes only a persistence ID to the plugin methods, so the plugins take the actor from the message that they are handling. An entry
+/// lives as long as the actor's reference.
+/// </remarks>
 internal static class Incarnations
 {
     private static readonly ConditionalWeakTable<IActorRef, Incarnation> s_current = [];
 
-    /// <summary>A running actor can load a snapshot too. So a load counts only when a replay follows it.</summary>
+    /// <summary>
+    /// Incarnations that have loaded a snapshot but not begun a replay. A running actor can also load a snapshot, so an incarnation becomes
+    /// current only when a replay follows the load.
+    /// </summary>
     private static readonly ConditionalWeakTable<IActorRef, Incarnation> s_loaded = [];
 
-    /// <summary>An actor that has stopped has the type <see cref="ActorBase"/>.</summary>
+    /// <summary>
+    /// Whether the sender may be a persistent actor. That cannot be ruled out for a remote actor, or for a stopped one, whose props have
+    /// the type <see cref="ActorBase"/>.
+    /// </summary>
     public static bool MayBePersistent(IActorRef? actor) => actor switch
     {
         ActorRefWithCell local => local.Underlying.Props?.Type is not { } type
@@ -39,7 +49,9 @@ internal static class Incarnations
         return incarnation;
     }
 
-    /// <summary>Returns null for a tool, and for the id of another actor.</summary>
+    /// <summary>
+    /// Returns the actor's current incarnation, or null if the sender is not a local persistent actor or has a different persistence ID.
+    /// </summary>
     public static Incarnation? Find(IActorRef? actor, string persistenceId) =>
         actor is not null && s_current.TryGetValue(actor, out var found) && found.PersistenceId == persistenceId ? found : null;
 

@@ -6,10 +6,10 @@ using Akka.Actor.Setup;
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>
-/// Tells an application how to reach the clusters of a journal that spans several. With Akka.Hosting, pass it to
-/// <c>WithJournalClusters</c>; otherwise pass it to <c>ActorSystem.Create</c> together with the other setups. Naming a cluster here does
-/// not add it to the journal: see <c>JournalAdmin.AddClusterAsync</c>.
+/// Configures how an application connects to the clusters of a journal that is sharded over several clusters. With Akka.Hosting, pass it to
+/// <c>WithJournalClusters</c>; otherwise pass it to <c>ActorSystem.Create</c> together with the other setups.
 /// </summary>
+/// <remarks>Naming a cluster here does not add it to the journal. To do that, call <c>JournalAdmin.AddClusterAsync</c>.</remarks>
 public sealed class JournalClusters : Setup
 {
     /// <summary>The name of a journal's original cluster. Unless you add it here, it is the cluster from <c>WithQuorum</c>.</summary>

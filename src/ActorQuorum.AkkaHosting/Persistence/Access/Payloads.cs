@@ -5,7 +5,9 @@ using Akka.Serialization;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
 
-/// <summary>Converts events and snapshots with the serializer that is bound to their type.</summary>
+/// <summary>
+/// Serializes and deserializes events and snapshots for the persistence plugins, using the Akka serializer that is bound to each type.
+/// </summary>
 internal static class Payloads
 {
     public static Payload Serialize(ExtendedActorSystem system, object value) =>

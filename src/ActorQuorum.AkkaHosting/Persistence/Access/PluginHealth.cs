@@ -4,15 +4,16 @@ using Akka.Persistence;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
 
-/// <summary>The health check of the journal and of the snapshot store.</summary>
+/// <summary>Implements the Akka.Persistence health check of the journal and snapshot store plugins.</summary>
 internal static class PluginHealth
 {
-    /// <summary>Longer than an election, and shorter than the time after which Akka gives up without a cause.</summary>
+    /// <summary>Longer than an election, but shorter than Akka's own timeout, which would report no cause.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Reads one key from each cluster, which needs a quorum and the permission. While some clusters answer, the plugin is only degraded.
-    /// A readiness probe must not take all processes out of service for the slices of one cluster.
+    /// Reads one key from each of the journal's clusters, which verifies the quorum and the permissions. If only some clusters fail, the
+    /// result is degraded rather than unhealthy, so that a readiness probe does not take every process out of service because of one
+    /// cluster.
     /// </summary>
     public static async Task<PersistenceHealthCheckResult> CheckAsync(
         ActorSystem system, PluginSettings settings, Task<PersistenceHealthCheckResult> breaker, CancellationToken cancellationToken)

@@ -3,7 +3,10 @@ using Akka.Configuration;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
 
-/// <summary>Reads and checks the settings of one plugin. Missing settings come from persistence.conf.</summary>
+/// <summary>
+/// Reads and validates the HOCON settings of the journal, snapshot store or read journal plugin. Defaults come from the embedded resource
+/// persistence.conf.
+/// </summary>
 internal sealed class PluginSettings(Config config, string section)
 {
     public const string DefaultIdentifier = "actorquorum";

@@ -9,7 +9,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
 
-/// <summary>Connects the plugins of an actor system to its clusters. Those with the same key prefix share one map.</summary>
+/// <summary>
+/// The state that all ActorQuorum persistence plugins of one actor system share: the connections to the journal's clusters, and one
+/// <see cref="JournalRouter"/> (which maps persistence IDs to clusters) for each key prefix.
+/// </summary>
 internal sealed class PluginStore
 {
     private static readonly ConditionalWeakTable<ActorSystem, PluginStore> s_stores = [];
@@ -29,7 +32,9 @@ internal sealed class PluginStore
 
     public ClusterLinks Links { get; }
 
-    /// <summary>Orders the deletes of events with those of an actor's last snapshot, which the two plugins get separately.</summary>
+    /// <summary>
+    /// Serializes the deletion of an actor's events with the deletion of its last snapshot, which Akka sends to two different plugins.
+    /// </summary>
     public IdQueue Deletes { get; } = new();
 
     public static PluginStore Of(ActorSystem system) => s_stores.GetValue(system, static system => new(system));
@@ -45,6 +50,7 @@ internal sealed class PluginStore
         }
     }
 
+    /// <summary>Runs the background task that completes moves of slices between clusters, until the actor system terminates.</summary>
     private async Task KeepSettledAsync(JournalRouter router)
     {
         using var stop = new CancellationTokenSource();

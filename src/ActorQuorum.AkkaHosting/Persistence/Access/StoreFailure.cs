@@ -2,7 +2,10 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
 
-/// <summary>Adds the operation and the remedy to an error of the store.</summary>
+/// <summary>
+/// Wraps a store error for the persistence plugins in an exception that names the failed operation and the persistence ID, and suggests a
+/// remedy.
+/// </summary>
 internal static class StoreFailure
 {
     public static QuorumException Explain(QuorumException cause, string action, string persistenceId)

@@ -3,7 +3,10 @@ using ActorQuorum.Journals;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>A stored event cannot be read, because its serializer or its event adapter failed, or because it is corrupt.</summary>
+/// <summary>
+/// Thrown by a recovery or a query when a stored event cannot be read, because its serializer or event adapter failed, or because the event
+/// is corrupt. For a corrupt event, it is the inner exception of an <see cref="InvalidDataException"/>.
+/// </summary>
 public sealed class UnreadableEventException : SerializationException
 {
     internal UnreadableEventException(string persistenceId, long sequenceNr, long? offset, Exception cause)
@@ -20,6 +23,9 @@ public sealed class UnreadableEventException : SerializationException
     /// <summary>The event's offset in the query, within its cluster. Null if a recovery failed and could not find the offset.</summary>
     public long? Offset { get; }
 
-    /// <summary>Programs catch damage as an <see cref="InvalidDataException"/>.</summary>
+    /// <summary>
+    /// Returns the exception to throw. Corruption is wrapped in an <see cref="InvalidDataException"/>, because applications catch that
+    /// type.
+    /// </summary>
     internal Exception For(StoredEvent stored) => stored.Damage is null ? this : new InvalidDataException(Message, this);
 }

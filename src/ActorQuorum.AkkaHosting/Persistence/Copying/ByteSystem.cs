@@ -8,12 +8,13 @@ using Akka.Serialization;
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
 /// <summary>
-/// Creates a second actor system with the plugins of the caller's, in which every serializer id gives a <see cref="StoredPayload"/>. So
-/// a copy needs none of the events' classes, and the caller's own actors are not affected.
+/// Creates the auxiliary actor system in which <see cref="JournalCopy"/> copies raw bytes. The system has the caller's persistence plugins,
+/// but every serializer is replaced with a pass-through that yields a <see cref="StoredPayload"/>. A copy therefore needs none of the event
+/// classes, and does not affect the caller's own actors.
 /// </summary>
 internal static partial class ByteSystem
 {
-    /// <summary>The second system must not open a port, join a cluster, end the process, or pass over an unreadable snapshot.</summary>
+    /// <summary>The auxiliary system must not open a port, join a cluster, exit the process, or skip an unreadable snapshot.</summary>
     private static readonly Config s_settings = ConfigurationFactory.ParseString("""
         akka {
           extensions = []
@@ -29,14 +30,15 @@ internal static partial class ByteSystem
 
     /// <param name="original">The caller's system.</param>
     /// <param name="sides">The source and the target.</param>
-    /// <param name="moreIds">The ids of serializers that it does not have.</param>
+    /// <param name="moreIds">Serializer IDs that occur in the source but are not configured in the caller's system.</param>
     public static ExtendedActorSystem Start(ExtendedActorSystem original, CopySettings[] sides, IEnumerable<int> moreIds)
     {
         var own = original.Settings.Setup.Get<SerializationSetup>().GetOrElse(SerializationSetup.Create(static _ => []));
         List<SerializerDetails> known = [.. ListConfigured(original), .. own.CreateSerializers(original)];
         HashSet<int> ids = [.. known.Select(details => details.Serializer.Identifier), .. moreIds];
 
-        // A row without a serializer id finds its serializer by type. So does a plugin that wraps events, and it needs the real one.
+        // A row that has no serializer ID selects its serializer by type, so the pass-through serializers take over the type bindings. A
+        // serializer that a plugin uses for its own wrapper around events must stay in place.
         var wrapping = sides.SelectMany(side => side.ListClasses()).Append(typeof(Persistent)).Select(type => type.Assembly).ToHashSet();
         var replaced = known.GroupBy(details => details.Alias).Select(sameName => sameName.Last())
             .Where(details => !details.UseFor.IsEmpty || !wrapping.Contains(details.Serializer.GetType().Assembly)).ToList();
@@ -49,13 +51,16 @@ internal static partial class ByteSystem
         return (ExtendedActorSystem)ActorSystem.Create(original.Name, setup);
     }
 
-    /// <summary>Returns the serializer id that an error has missed, or null. Akka has no other way to tell it.</summary>
+    /// <summary>
+    /// Extracts the ID from Akka's error about an unknown serializer, or returns null for any other error. Akka reports the ID only in the
+    /// message.
+    /// </summary>
     public static int? FindUnknownId(Exception error) =>
         UnknownSerializer().Match(error.ToString()) is { Success: true } match
             ? int.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
             : null;
 
-    /// <summary>Whether an error says that stored bytes were passed where their object is needed.</summary>
+    /// <summary>Whether an error was caused by passing a <see cref="StoredPayload"/> where the deserialized object is required.</summary>
     public static bool NeedsObject(Exception error) =>
         error.InnerException is ArgumentException cause && cause.Message.Contains(nameof(StoredPayload), StringComparison.Ordinal);
 

@@ -3,7 +3,9 @@ using Akka.Event;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
-/// <summary>Keeps the counts of a copy, and reports them about once a second. Any thread can use it.</summary>
+/// <summary>
+/// Accumulates the progress counters of a <see cref="JournalCopy"/>, and reports them about once a second. This class is thread-safe.
+/// </summary>
 internal sealed class CopyCounter(ILoggingAdapter log, JournalCopyOptions options)
 {
     private readonly Lock _gate = new();
@@ -11,7 +13,9 @@ internal sealed class CopyCounter(ILoggingAdapter log, JournalCopyOptions option
 
     public JournalCopyProgress Counts { get; private set; } = new();
 
-    /// <summary>The written items stay, but all of them are verified again.</summary>
+    /// <summary>
+    /// Resets the counters for a restarted copy. The counts of copied items are kept, because those items are only verified again.
+    /// </summary>
     public void BeginAgain() => Count(counts => new() { CopiedEvents = counts.CopiedEvents, CopiedSnapshots = counts.CopiedSnapshots });
 
     public void Count(Func<JournalCopyProgress, JournalCopyProgress> change, bool isLast = false)

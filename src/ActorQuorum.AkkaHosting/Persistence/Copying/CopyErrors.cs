@@ -1,9 +1,14 @@
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
-/// <summary>Makes each error of a plugin name its event or snapshot.</summary>
+/// <summary>
+/// Turns the errors of persistence plugins during a <see cref="JournalCopy"/> into errors that identify the failing event or snapshot, so
+/// that the user can repair or skip it.
+/// </summary>
 internal static class CopyErrors
 {
-    /// <summary>The quorum's errors about one item name it already.</summary>
+    /// <summary>
+    /// Whether an error may be caused by a single item that still has to be identified. ActorQuorum's own errors already name the item.
+    /// </summary>
     public static bool CanBeOfOneItem(Exception error) =>
         error is not (OperationCanceledException or TimeoutException or QuorumException or UnreadableEventException);
 
@@ -28,10 +33,13 @@ internal static class CopyErrors
         }
     }
 
-    /// <summary>Returns a number at which reads begin to fail, or null if they fail even without any item.</summary>
-    /// <param name="from">The lowest number.</param>
-    /// <param name="to">A number up to which a read has failed.</param>
-    /// <param name="read">Reads up to a number.</param>
+    /// <summary>
+    /// Uses binary search to find the lowest sequence number at which a read fails. Returns null if even an empty read fails, or if the
+    /// failure cannot be reproduced.
+    /// </summary>
+    /// <param name="from">The lowest sequence number to consider.</param>
+    /// <param name="to">The upper bound of a read that has failed.</param>
+    /// <param name="read">Reads from <paramref name="from"/> up to the given sequence number.</param>
     public static async Task<long?> FindFailingAsync(long from, long to, Func<long, Task> read)
     {
         if (to < from || await FailsAsync(from - 1).ConfigureAwait(false)) return null;
@@ -42,7 +50,7 @@ internal static class CopyErrors
             else from = middle + 1;
         }
 
-        // The first failure may not have been lasting.
+        // Confirm the result, because the original failure may have been transient.
         return await FailsAsync(to).ConfigureAwait(false) ? to : null;
 
         async Task<bool> FailsAsync(long last)

@@ -9,12 +9,26 @@ using Akka.Streams.Dsl;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
-/// <summary>Copies what the target lacks, and then compares both sides.</summary>
+/// <summary>
+/// One run of a <see cref="JournalCopy"/>: it copies the events and snapshots that the target lacks, and verifies the result. It keeps no
+/// checkpoint, because the target's contents show where an interrupted copy resumes.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>List the persistence IDs.</item>
+/// <item>For each ID, read the target's highest sequence number, and check that the event at that number matches the source.</item>
+/// <item>Copy the missing events in the source's global order.</item>
+/// <item>For each ID, copy the remaining events and the snapshots, repeat the source's deletions, and compare all events.</item>
+/// </list>
+/// </remarks>
 internal sealed class CopyRun
 {
     private const int ConcurrentIds = 4;
 
-    /// <summary>A journal learns a highest sequence number only from an event. The copy writes this one, and then deletes it.</summary>
+    /// <summary>
+    /// Written and then deleted for an ID whose events are all deleted, because the only way to set a journal's highest sequence number is
+    /// to write an event.
+    /// </summary>
     private const string Placeholder = "This event stands for deleted ones.";
 
     private readonly ExtendedActorSystem _system;
@@ -26,7 +40,7 @@ internal sealed class CopyRun
     private readonly PayloadProof _proof;
     private readonly ParallelOptions _parallel;
 
-    /// <summary>The highest sequence number of each id in the target. So the target itself says where a stopped copy continues.</summary>
+    /// <summary>The highest sequence number of each persistence ID in the target, after which the copy continues.</summary>
     private readonly ConcurrentDictionary<string, long> _copied = new();
 
     public CopyRun(CopySystems systems, JournalCopyOptions options, CopyCounter counter, CancellationToken stop)
@@ -71,14 +85,17 @@ internal sealed class CopyRun
                 throw new ArgumentException("An ID of over 64 bytes has only snapshots, which store its hash. Add it to PersistenceIds.");
         }
 
-        // The source may have deleted all snapshots of an id since the last run.
+        // Include IDs that have only snapshots in the target, because the source may have deleted those snapshots since the last run.
         await foreach (var name in (_to.SnapshotIds ?? AsyncEnumerable.Empty<KeyName>()).ConfigureAwait(false))
             if (name.Text is { } id && await _to.ReadHighestAsync(id).ConfigureAwait(false) == 0)
                 ids.Add(id);
         return ids;
     }
 
-    /// <summary>Makes sure that the target's events come from an earlier run, before anything is added to them.</summary>
+    /// <summary>
+    /// Finds where to resume a persistence ID, and checks that the target's last event is a copy of the source's before anything is
+    /// appended.
+    /// </summary>
     private async ValueTask FindStartAsync(string id)
     {
         var highest = _copied[id] = await _to.ReadHighestAsync(id).ConfigureAwait(false);
@@ -88,7 +105,10 @@ internal sealed class CopyRun
         if (expected.Count > 0) Compare(id, expected, await _to.ReadAsync(id, highest, highest).ConfigureAwait(false));
     }
 
-    /// <summary>The source's query of all events gives the order between ids, which a rebuilt projection depends on.</summary>
+    /// <summary>
+    /// Copies events in the order of the source's all-events query, because a rebuilt projection depends on the order across persistence
+    /// IDs.
+    /// </summary>
     private async Task CopyInOrderAsync()
     {
         if (_from.Queries is not ICurrentAllEventsQuery query) return;
@@ -113,7 +133,10 @@ internal sealed class CopyRun
         }
     }
 
-    /// <summary>A failed query does not say which event it cannot read, but a replay does.</summary>
+    /// <summary>
+    /// Reads the next page of the query. If that fails, replays each ID to find the unreadable event, because a failed query does not
+    /// identify it.
+    /// </summary>
     private async Task<bool> MoveNextAsync<T>(ConfiguredCancelableAsyncEnumerable<T>.Enumerator pages)
     {
         try
@@ -144,7 +167,7 @@ internal sealed class CopyRun
         }
     }
 
-    /// <summary>Copies the rest of an id, and compares all of it.</summary>
+    /// <summary>Copies the remaining events, snapshots and deletions of a persistence ID, and verifies all its events.</summary>
     private async ValueTask CompleteAsync(string id)
     {
         var highest = await _from.ReadHighestAsync(id).ConfigureAwait(false);
@@ -178,7 +201,9 @@ internal sealed class CopyRun
         _counter.Count(counts => counts with { VerifiedIds = counts.VerifiedIds + 1 });
     }
 
-    /// <summary>Returns the number of the newest snapshot, or -1.</summary>
+    /// <summary>
+    /// Copies and verifies the snapshots of a persistence ID. Returns the sequence number of the newest, or -1 if there is none.
+    /// </summary>
     private async Task<long> CopySnapshotsAsync(string id)
     {
         for (var to = long.MaxValue; await _source.LoadAsync(id, to).ConfigureAwait(false) is { } snapshot; to--)
@@ -200,7 +225,8 @@ internal sealed class CopyRun
                 other?.Metadata.SequenceNr == to && _proof.Compare(snapshot.Snapshot, other.Snapshot) is null;
         }
 
-        // An actor would recover from a snapshot that the source no longer has. It may be someone's only copy, so it is not deleted.
+        // Fail if the target has a newer snapshot than the source, because an actor would recover from it. It is not deleted, because it
+        // may be the only copy.
         var newest = (await _source.LoadAsync(id, long.MaxValue).ConfigureAwait(false))?.Metadata.SequenceNr ?? -1;
         if (await _to.LoadAsync(id, long.MaxValue).ConfigureAwait(false) is { Metadata.SequenceNr: var last } && last > newest)
             throw Differs(id, $"only the target has snapshot {last}. Delete it there if the source has deleted it");
@@ -214,7 +240,7 @@ internal sealed class CopyRun
         _counter.Count(counts => counts with { CopiedEvents = counts.CopiedEvents + events.Count });
     }
 
-    /// <summary>Returns the number of changed timestamps, and throws for any other difference.</summary>
+    /// <summary>Compares two pages of events. Returns the number of changed timestamps, and throws for any other difference.</summary>
     private int Compare(string id, List<CopiedEvent> expected, List<CopiedEvent> actual)
     {
         foreach (var ((source, tags), (target, storedTags)) in expected.Zip(actual))

@@ -8,10 +8,12 @@ using Akka.Persistence.Snapshot;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
-/// <summary>The plugins of one side of a copy, as the configuration describes them.</summary>
+/// <summary>
+/// Inspects and validates the HOCON configuration of the persistence plugins on one side (source or target) of a <see cref="JournalCopy"/>.
+/// </summary>
 /// <param name="all">The configuration of the actor system.</param>
-/// <param name="plugins">The plugins.</param>
-/// <param name="side">The name of the option that has them.</param>
+/// <param name="plugins">The plugin IDs of this side.</param>
+/// <param name="side">The name of the option for this side (<c>From</c> or <c>To</c>), for error messages.</param>
 internal sealed class CopySettings(Config all, PersistencePlugins plugins, string side)
 {
     public bool UsesQuorum => ListClasses().Any(type => type == typeof(QuorumJournal) || type == typeof(QuorumSnapshotStore));
@@ -46,10 +48,10 @@ internal sealed class CopySettings(Config all, PersistencePlugins plugins, strin
     /// <summary>Returns the lines of HOCON that the plugins need in a <see cref="ByteSystem"/>.</summary>
     public IEnumerable<string> ListOverrides()
     {
-        // Akka's filter would drop events of a writer that has returned after another one.
+        // Akka's replay filter would drop the events of an old writer that wrote again after a newer one.
         yield return $"{plugins.Journal}.replay-filter.mode = off";
 
-        // Akka remembers the first serializer that it finds for a type, so a query must find the same one as a replay.
+        // Akka caches the first serializer that it finds for a type, so a query must select the same serializer as a replay.
         var serializer = all.GetString($"{plugins.Journal}.serializer");
         if (plugins.ReadJournal is not null && serializer is not null) yield return $"{plugins.ReadJournal}.serializer = \"{serializer}\"";
     }

@@ -14,14 +14,19 @@ using Akka.Streams.Dsl;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
+/// <summary>An event that a <see cref="JournalCopy"/> has read, with its tags.</summary>
 /// <param name="Event">The event, without a <see cref="Tagged"/> around its payload.</param>
-/// <param name="Tags">Its tags, in order.</param>
+/// <param name="Tags">Its tags, in ordinal order.</param>
 internal sealed record CopiedEvent(IPersistentRepresentation Event, string[] Tags)
 {
     public IPersistentRepresentation ToWrite() => Tags.Length == 0 ? Event : Event.WithPayload(new Tagged(Event.Payload, Tags));
 }
 
-/// <summary>Reads and writes any journal and snapshot store, with the messages that a persistent actor sends.</summary>
+/// <summary>
+/// The source or the target of a <see cref="JournalCopy"/>. It reads and writes any Akka.Persistence journal and snapshot store by sending
+/// the plugin the same messages as a persistent actor. Writes to an ActorQuorum journal bypass the plugin, so that the events of many
+/// persistence IDs can be batched in order.
+/// </summary>
 internal sealed class CopySide
 {
     public const int PageEvents = 500;
@@ -66,7 +71,7 @@ internal sealed class CopySide
     /// <summary>Created on first use, because some read journals fail while their journal is still starting.</summary>
     public IReadJournal? Queries => _readJournal is null ? null : field ??= _system.ReadJournalFor<IReadJournal>(_readJournal);
 
-    /// <summary>Null unless the snapshots are in a quorum.</summary>
+    /// <summary>The persistence IDs that have snapshots, or null if the snapshot store is not ActorQuorum's.</summary>
     public IAsyncEnumerable<KeyName>? SnapshotIds { get; }
 
     public bool ListsAllIds => Queries is QuorumReadJournal && (_snapshots is null || SnapshotIds is not null);
@@ -76,7 +81,10 @@ internal sealed class CopySide
     public async Task<long> ReadHighestAsync(string id) =>
         ((RecoverySuccess)(await ReplayNamedAsync(id, 1, 0).ConfigureAwait(false))[^1]).HighestSequenceNr;
 
-    /// <summary>Reads a page. Only a replay gives the manifests, and only a query gives the tags.</summary>
+    /// <summary>
+    /// Reads a page of events. It combines a replay with a query, because only a replay returns the manifests and only a query returns the
+    /// tags.
+    /// </summary>
     public async Task<List<CopiedEvent>> ReadAsync(string id, long from, long to)
     {
         var events = (await ReplayNamedAsync(id, from, to).ConfigureAwait(false))
@@ -102,9 +110,9 @@ internal sealed class CopySide
             : new(next, [.. tags.GetValueOrDefault(next.SequenceNr, []).Order(StringComparer.Ordinal)]));
     }
 
-    /// <summary>Stores events in their order. After a failure, each persistence id has the first ones of its events.</summary>
+    /// <summary>Stores events in the given order. After a failure, each persistence ID has a prefix of its events, without gaps.</summary>
     /// <param name="events">The events.</param>
-    /// <param name="stored">The highest sequence number of each id so far.</param>
+    /// <param name="stored">The highest sequence number that this side already has for each persistence ID.</param>
     public async Task WriteAsync(List<CopiedEvent> events, IReadOnlyDictionary<string, long> stored)
     {
         if (_quorum is not null)
@@ -145,7 +153,7 @@ internal sealed class CopySide
             throw CopyErrors.Unreadable(e, Name, number is { } found ? new JournalItem(id, found, IsSnapshot: true) : null, id);
         }
 
-        // Several failures in a row would open the plugin's circuit breaker.
+        // Precede each probe with a load that succeeds, because several failures in a row would open the plugin's circuit breaker.
         async Task LoadOrResetAsync(long last)
         {
             await LoadUnnamedAsync(UnusedId, 0, 0).ConfigureAwait(false);
@@ -157,7 +165,8 @@ internal sealed class CopySide
     {
         var item = new JournalItem(snapshot.Metadata.PersistenceId, snapshot.Metadata.SequenceNr, IsSnapshot: true);
 
-        // Other stores may choose another serializer, so only the later comparison can judge them.
+        // Check only for ActorQuorum's store. Other stores may choose a different serializer, so only the comparison after the save can
+        // verify them.
         if (SnapshotIds is not null) _proof.RequireRoundTrip(snapshot.Snapshot, item);
         var saving = AskAsync(_snapshots!, _ => new SaveSnapshot(snapshot.Metadata, snapshot.Snapshot));
         await CopyErrors.NameAsync(saving, $"save {item}").ConfigureAwait(false);
@@ -172,7 +181,10 @@ internal sealed class CopySide
             + "Empty the target, and set CopiesObjects.");
     }
 
-    /// <summary>Some plugins ignore the lower bound, and the one in memory ignores an upper bound of zero.</summary>
+    /// <summary>
+    /// Loads a snapshot and checks the bounds again, because some plugins ignore the lower bound, and the in-memory plugin ignores an upper
+    /// bound of zero.
+    /// </summary>
     private async Task<SelectedSnapshot?> LoadUnnamedAsync(string id, long from, long to)
     {
         if (_snapshots is null || to < from) return null;
@@ -233,7 +245,10 @@ internal sealed class CopySide
     private Task<List<object>> ReplayAsync(string id, long from, long to) =>
         AskAsync(_journal, self => new ReplayMessages(from, to, PageEvents, id, self), answers: int.MaxValue);
 
-    /// <summary>A cancellation waits for the answer, so that no write is under way when the copy continues.</summary>
+    /// <summary>
+    /// Sends a request to a plugin and collects its responses. Cancellation is checked only before sending, so that no write is still in
+    /// flight when the copy is resumed.
+    /// </summary>
     private async Task<List<object>> AskAsync(IActorRef plugin, Func<IActorRef, object> request, int answers = 1)
     {
         _cancellation.ThrowIfCancellationRequested();

@@ -2,7 +2,10 @@ using Akka.Persistence;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
-/// <summary>Reads the source of a copy. It never asks for a skipped item, because that may be unreadable.</summary>
+/// <summary>
+/// Reads the source of a <see cref="JournalCopy"/> while leaving out the items in <see cref="JournalCopyOptions.Skip"/>. It splits each
+/// read around the skipped sequence numbers instead of filtering the results, because a skipped item may be unreadable.
+/// </summary>
 /// <param name="side">The plugins.</param>
 /// <param name="skipped">The items to leave out.</param>
 /// <param name="systems">The actor systems of the plugins.</param>
@@ -13,7 +16,7 @@ internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem>
 
     public bool SkipsEvent(string id, long sequenceNr) => _skipped[(id, false)].Contains(sequenceNr);
 
-    /// <summary>Returns the skipped items that exist.</summary>
+    /// <summary>Returns the skipped items that exist in the source. An unreadable item counts as existing.</summary>
     public async Task<List<JournalItem>> FindSkippedAsync()
     {
         List<JournalItem> found = [];
@@ -63,6 +66,9 @@ internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem>
         }
     }
 
+    /// <summary>
+    /// Whether the error is an unknown serializer ID, which <see cref="JournalCopy"/> handles by restarting with that ID added.
+    /// </summary>
     private bool IsFixedByRestart(Exception error, JournalItem item) =>
         systems.Of(item) != systems.Caller && ByteSystem.FindUnknownId(error) is not null;
 }

@@ -2,8 +2,11 @@ using Akka.Actor;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
-/// <summary>Says where the plugins of a copy run: in a <see cref="ByteSystem"/>, or with objects in the caller's system.</summary>
-/// <param name="Caller">The system that has the program's serializers.</param>
+/// <summary>
+/// The actor systems in which the plugins of a <see cref="JournalCopy"/> run. Each is either a <see cref="ByteSystem"/>, to copy raw bytes,
+/// or the caller's system, to copy deserialized objects.
+/// </summary>
+/// <param name="Caller">The system that has the application's serializers.</param>
 /// <param name="Events">The system of both journals.</param>
 /// <param name="Snapshots">The system of both snapshot stores.</param>
 internal sealed record CopySystems(ExtendedActorSystem Caller, ExtendedActorSystem Events, ExtendedActorSystem Snapshots)

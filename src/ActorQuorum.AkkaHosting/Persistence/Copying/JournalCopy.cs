@@ -39,14 +39,15 @@ public sealed class JournalCopy
         var counter = new CopyCounter(system.Log, options);
         var caller = (ExtendedActorSystem)system;
 
-        // A plugin in memory keeps objects, which another actor system cannot reach.
+        // An in-memory plugin holds objects that another actor system cannot reach, so it cannot be copied as bytes.
         var hasEventBytes = !options.CopiesObjects && !from.HasEventsInMemory && !to.HasEventsInMemory;
         var hasSnapshotBytes =
             !options.CopiesObjects && options.From.SnapshotStore is not null && !from.HasSnapshotsInMemory && !to.HasSnapshotsInMemory;
         if (!hasEventBytes && !hasSnapshotBytes)
             return await new CopyRun(new(caller, caller, caller), options, counter, cancellationToken).RunAsync().ConfigureAwait(false);
 
-        // The source can name serializers that the caller no longer has. Each one shows only in an error.
+        // The source can contain serializer IDs that the caller no longer has. Each shows up only as an error, so add the ID and restart
+        // the copy.
         for (HashSet<int> moreIds = []; ; counter.BeginAgain())
         {
             var bytes = ByteSystem.Start(caller, [from, to], moreIds);
@@ -61,7 +62,8 @@ public sealed class JournalCopy
             }
             catch (InvalidDataException e) when (hasSnapshotBytes && ByteSystem.NeedsObject(e))
             {
-                // Akka unwraps the snapshot of a PersistentFSM if its row has no serializer id. The wrapper cannot hold bytes.
+                // Copy snapshots as objects instead. Akka unwraps a PersistentFSM snapshot whose row has no serializer ID, and that wrapper
+                // cannot hold raw bytes.
                 hasSnapshotBytes = false;
             }
             finally

@@ -45,8 +45,8 @@ public sealed class JournalCopyOptions
     public IEnumerable<JournalItem>? Skip { get; init; }
 
     /// <summary>
-    /// Whether to deserialize each payload and serialize it again, for a target that cannot store raw bytes. The objects on both
-    /// sides must have the same fields. Whatever the source's serializer drops while it reads is lost without an error.
+    /// Whether to deserialize each payload and serialize it again, for a target that cannot store raw bytes. The objects on both sides must
+    /// have the same fields. Any data that the source's serializer ignores while it deserializes is lost without an error.
     /// </summary>
     public bool CopiesObjects { get; init; }
 
@@ -91,7 +91,7 @@ public sealed record JournalCopyProgress
     /// </summary>
     public long IncompleteIds { get; init; }
 
-    /// <summary>Lets the record compare and show its items.</summary>
+    /// <summary>A list with value equality and a readable <c>ToString</c>, for the record's generated members.</summary>
     private sealed class ItemList(IEnumerable<JournalItem> items) : ReadOnlyCollection<JournalItem>([.. items])
     {
         public static ItemList None { get; } = new([]);

@@ -3,10 +3,16 @@ using Akka.Util;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
-/// <summary>Proves that a payload survives a copy: by its bytes if the source gives them, and otherwise by its fields.</summary>
+/// <summary>
+/// Verifies that <see cref="JournalCopy"/> preserves the payload of an event or a snapshot. It compares bytes if the payload is copied as a
+/// <see cref="StoredPayload"/>, and otherwise compares the objects' fields.
+/// </summary>
 internal sealed class PayloadProof(CopySystems systems)
 {
-    /// <summary>A row without a serializer id names its class in any form, and the copy in Akka's short form.</summary>
+    /// <summary>
+    /// Whether two manifests are equivalent. A source row without a serializer ID can name its class in any form, whereas the copy uses
+    /// Akka's short form.
+    /// </summary>
     public static bool IsSameManifest(string source, string target)
     {
         try
@@ -19,14 +25,15 @@ internal sealed class PayloadProof(CopySystems systems)
         }
     }
 
-    /// <summary>Names the part in which two payloads differ, or returns null.</summary>
+    /// <summary>Describes the part in which two payloads differ, or returns null if they are equal.</summary>
     public string? Compare(object source, object target)
     {
         if (source is not StoredPayload bytes) return AreReadAlike(source, target) ? null : "the payload";
         if (target is not StoredPayload copy) return "the form of the payload";
         var part = bytes.Compare(copy);
 
-        // An earlier copy of objects has left out the manifest of an old row, if the serializer needs none.
+        // Tolerate a missing manifest. An earlier run that copied objects omits the manifest of an old row if the serializer does not need
+        // one.
         return part is not null && bytes.EqualsWithoutManifest(copy) && AreReadAlike(source, target) ? null : part;
     }
 

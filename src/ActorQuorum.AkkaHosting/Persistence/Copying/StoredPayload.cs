@@ -5,7 +5,10 @@ using Akka.Serialization;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
-/// <summary>An event or a snapshot as a plugin stores it. Only a <see cref="PassingSerializer"/> can create or read one.</summary>
+/// <summary>
+/// The serialized form of an event or a snapshot (bytes, serializer ID and manifest), which <see cref="JournalCopy"/> moves between plugins
+/// in place of the deserialized object. Only a <see cref="PassingSerializer"/> can create or read one.
+/// </summary>
 internal abstract class StoredPayload
 {
     private static readonly Type[] s_wrappers =
@@ -13,10 +16,12 @@ internal abstract class StoredPayload
 
     private Payload _payload;
 
-    /// <summary>Whether a plugin has asked for the bytes. One that has not has stored something else.</summary>
+    /// <summary>
+    /// Whether a plugin has requested the bytes. If it has not after a write, it bypassed Akka's serializers and stored the wrong data.
+    /// </summary>
     public bool WasTaken { get; private set; }
 
-    /// <summary>Returns the object that a program with these serializers reads.</summary>
+    /// <summary>Returns the object that an application with these serializers would read.</summary>
     public object Deserialize(Serialization serializers) =>
         serializers.Deserialize(_payload.Bytes, _payload.SerializerId, _payload.Manifest);
 
@@ -25,21 +30,26 @@ internal abstract class StoredPayload
         other._payload is { Manifest: "", Bytes: { } bytes } && other._payload.SerializerId == _payload.SerializerId
         && bytes.AsSpan().SequenceEqual(_payload.Bytes);
 
-    /// <summary>Names the first part that differs, or returns null.</summary>
+    /// <summary>Describes the first part that differs, or returns null if the payloads are equal.</summary>
     public string? Compare(StoredPayload other) =>
         other._payload.Bytes is null || !_payload.Bytes.AsSpan().SequenceEqual(other._payload.Bytes) ? "the payload"
         : _payload.SerializerId != other._payload.SerializerId ? "the serializer ID"
         : _payload.Manifest != other._payload.Manifest ? "the serializer's manifest"
         : null;
 
-    /// <summary>Akka chooses a serializer by the type of an object, so each serializer id has a type of its own.</summary>
+    /// <summary>
+    /// Akka selects a serializer by the object's type, so each serializer ID needs its own subclass. <see cref="ByteSystem"/> creates them
+    /// by nesting this generic type.
+    /// </summary>
     internal sealed class Of<TDistinct> : StoredPayload;
 
-    /// <summary>Passes the bytes and the manifest of one serializer id through unchanged.</summary>
+    /// <summary>A serializer that passes the bytes and the manifest of one serializer ID through unchanged.</summary>
     /// <param name="owner">The actor system.</param>
     /// <param name="id">The serializer id.</param>
-    /// <param name="storedType">The type of the id's payloads.</param>
-    /// <param name="replaced">The serializer whose bindings this one has taken, if any. It writes the objects of those types.</param>
+    /// <param name="storedType">The <see cref="StoredPayload"/> subclass for this serializer ID.</param>
+    /// <param name="replaced">
+    /// The real serializer whose type bindings this one has taken over, if any. It still serializes ordinary objects.
+    /// </param>
     internal sealed class PassingSerializer(ExtendedActorSystem owner, int id, Type storedType, Serializer? replaced = null)
         : SerializerWithStringManifest(owner)
     {
@@ -57,7 +67,8 @@ internal abstract class StoredPayload
 
         public override object FromBinary(byte[] bytes, string? manifest)
         {
-            // Plugins such as Redis's and MongoDB's wrap a payload, and find the wrapper's serializer by its id.
+            // Plugins such as those for Redis and MongoDB store the payload inside one of Akka's wrappers. Deserialize the wrapper with its
+            // real serializer.
             foreach (var wrapper in s_wrappers)
             {
                 var unwrapper = system.Serialization.FindSerializerForType(wrapper);

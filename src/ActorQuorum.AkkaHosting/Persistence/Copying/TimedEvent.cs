@@ -3,7 +3,10 @@ using Akka.Persistence;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
-/// <summary>Carries a timestamp into a journal. Akka calls <see cref="Update"/> before each write, which usually drops it.</summary>
+/// <summary>
+/// Wraps an event so that <see cref="JournalCopy"/> can write it with its original timestamp. Akka calls <see cref="Update"/> before each
+/// write, and the standard implementation of that method drops the timestamp.
+/// </summary>
 internal sealed class TimedEvent(IPersistentRepresentation inner) : IPersistentRepresentation
 {
     public object Payload => inner.Payload;

@@ -5,21 +5,31 @@ using Akka.Persistence;
 namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 
 /// <summary>
-/// Answers the writes of a journal with several clusters. Akka's base class answers all actors in the order of their requests, so one
-/// cluster that is down would stop the actors of all others. This class keeps the order only for each actor. It runs in the journal.
+/// Sends the responses to writes for a <see cref="QuorumJournal"/> that is sharded over several clusters, in place of Akka's
+/// <c>AsyncWriteJournal</c>.
 /// </summary>
+/// <remarks>
+/// Akka's base class responds to all actors in the order of their requests, so one unavailable cluster would block the actors of all other
+/// clusters (head-of-line blocking). This class preserves the order only per actor. It is used only from within the journal actor.
+/// </remarks>
 internal sealed class DirectReplies(IActorRef journal)
 {
     private readonly Dictionary<IActorRef, Queue<Pending>> _pending = [];
 
-    /// <summary>Until then, the base class can still have answers for the same actors.</summary>
+    /// <summary>
+    /// Whether the base class has responded to all writes that it received before the switch. Until then, responses are held back to keep
+    /// each actor's order.
+    /// </summary>
     private bool _hasBaseFinished;
 
-    /// <summary>Returns an empty write for the base class. Its answer follows all others from there.</summary>
+    /// <summary>
+    /// Returns an empty write to send to the base class as a marker. Its response arrives after all earlier responses of the base class.
+    /// </summary>
     public WriteMessages CreateLastQueuedWrite() => new([], journal, actorInstanceId: 0);
 
+    /// <summary>Responds to a write request when it completes.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="writing">Ends with the reason for each rejected atomic write, or with null.</param>
+    /// <param name="writing">Completes with the reason for each rejected atomic write, or with null if none was rejected.</param>
     public void Add(WriteMessages request, Task<IImmutableList<Exception?>?> writing)
     {
         var writer = request.PersistentActor;

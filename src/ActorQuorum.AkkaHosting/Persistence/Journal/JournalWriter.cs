@@ -10,7 +10,11 @@ using Akka.Persistence;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 
-/// <summary>Turns an actor's atomic writes into records. An atomic write is never split, and small ones share a record.</summary>
+/// <summary>
+/// The write path of <see cref="QuorumJournal"/>. It serializes an actor's atomic writes, packs them into records (groups of events that
+/// are stored together), and stores the records of each persistence ID in order. An atomic write is never split, and small writes share a
+/// record.
+/// </summary>
 internal sealed class JournalWriter(
     ExtendedActorSystem system, JournalRouter router, SlicedWriter writer, int maxWriteBytes, int keyPrefixBytes)
 {
@@ -22,10 +26,12 @@ internal sealed class JournalWriter(
     /// <inheritdoc cref="IdQueue.WaitAsync"/>
     public Task WaitAsync(string persistenceId) => _queue.WaitAsync(persistenceId);
 
-    /// <summary>Returns the reason for each rejected write, or null if there is none.</summary>
+    /// <summary>Stores a batch of atomic writes. Returns the reason for each rejected write, or null if none was rejected.</summary>
     /// <param name="messages">The writes of one persistence id.</param>
     /// <param name="requester">The actor that has sent them.</param>
-    /// <param name="isImport">Whether they can begin an id at any sequence number, because no persistent actor has sent them.</param>
+    /// <param name="isImport">
+    /// Whether the sender is not a persistent actor, in which case a new persistence ID may start at any sequence number.
+    /// </param>
     /// <param name="cancellationToken">Once it is cancelled, the writes are no longer sent.</param>
     public Task<IImmutableList<Exception?>?> WriteAsync(
         IEnumerable<AtomicWrite> messages, IActorRef? requester, bool isImport, CancellationToken cancellationToken)

@@ -11,21 +11,31 @@ using Akka.Persistence.Journal;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 
-/// <summary>The journal plugin. HOCON names this class.</summary>
+/// <summary>
+/// The Akka.Persistence journal plugin that stores events in ActorQuorum. HOCON names this class. It adapts Akka's plugin API to
+/// <see cref="JournalWriter"/> for writes, <see cref="IdRecovery"/> for replays and <see cref="IdDeleter"/> for deletes.
+/// </summary>
+/// <remarks>
+/// It intercepts its messages to learn which actor sent each request, because the plugin API passes only a persistence ID, and to respond
+/// through <see cref="DirectReplies"/> when the journal has several clusters.
+/// </remarks>
 internal sealed class QuorumJournal : AsyncWriteJournal
 {
-    /// <summary>Akka calls two methods for a recovery, and the second after an await. This value flows into both.</summary>
+    /// <summary>
+    /// Shares the state of one recovery between <c>ReadHighestSequenceNrAsync</c> and <c>ReplayMessagesAsync</c>. It is an async local
+    /// because Akka calls the second method after an await.
+    /// </summary>
     private static readonly AsyncLocal<Replay?> s_replay = new();
 
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
 
-    /// <summary>Created on first use, so that an error in the setup reaches the persistent actors instead of a timeout.</summary>
+    /// <summary>Created on first use, so that the persistent actors receive a configuration error instead of a timeout.</summary>
     private readonly Lazy<Parts> _parts;
 
     private readonly PluginSettings _settings;
     private readonly RetentionMonitor _retention = new(Context.GetLogger());
 
-    /// <summary>Whether the current message comes from a program that writes without a persistent actor, such as a migration.</summary>
+    /// <summary>Whether the current message comes from code that writes without a persistent actor, such as a migration.</summary>
     private bool _isImport;
 
     /// <summary>The actor that the current write or delete comes from.</summary>
@@ -49,7 +59,8 @@ internal sealed class QuorumJournal : AsyncWriteJournal
             await _parts.Value.Writer.WaitAsync(persistenceId).ConfigureAwait(false);
             var highest = (await BeginRecoveryAsync(persistenceId, cancellationToken).ConfigureAwait(false)).Head;
 
-            // In a recovery, Akka passes the number of the snapshot.
+            // In a recovery, Akka passes the snapshot's sequence number. If the snapshot is ahead of the journal, allow the actor to
+            // continue after it.
             if (fromSequenceNr > highest) _parts.Value.Writer.Gaps.Add(persistenceId, writerGuid: null, fromSequenceNr + 1, highest);
             return highest;
         }
@@ -157,12 +168,15 @@ internal sealed class QuorumJournal : AsyncWriteJournal
     {
         var replay = s_replay.Value ?? new(new(persistenceId));
 
-        // Without a snapshot, the state depends on the events that a predecessor is still deleting.
+        // Without a snapshot, the recovered state depends on which events remain, so wait for the deletes of the previous incarnation.
         if (replay.Actor.Snapshot is null) await PluginStore.Of(_system).Deletes.WaitAsync(persistenceId).ConfigureAwait(false);
         return replay.Recovery = await IdRecovery.BeginAsync(_parts.Value.Router, replay.Actor, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Does what Akka does for a write: it rejects the events if an adapter fails, and limits the time.</summary>
+    /// <summary>
+    /// Writes without the base class, but with its behavior: the events are rejected if an event adapter fails, and the write has a
+    /// timeout.
+    /// </summary>
     private async Task<IImmutableList<Exception?>?> WriteDirectlyAsync(WriteMessages write)
     {
         List<AtomicWrite> adapted;

@@ -10,9 +10,13 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 
 /// <summary>
-/// Warns when deleted events are retained for a projection that no replica runs, and again whenever their size has doubled. The journal
-/// plugin checks after its deletes, because an application that has dropped its last projection runs no other code that could.
+/// Logs a warning when the journal retains deleted events for a projection that no replica runs any more, and again whenever the retained
+/// size has doubled.
 /// </summary>
+/// <remarks>
+/// Deleted events are retained until each registered projection has handled them. <see cref="QuorumJournal"/> runs this check after its
+/// deletes, because an application that has removed its last projection runs no projection code that could.
+/// </remarks>
 internal sealed class RetentionMonitor(ILoggingAdapter log)
 {
     /// <summary>All deletes within this time share one check.</summary>

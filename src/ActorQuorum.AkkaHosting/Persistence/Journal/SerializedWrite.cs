@@ -11,10 +11,13 @@ using Akka.Persistence.Journal;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 
-/// <summary>The serialized events of an atomic write that is within the journal's limits.</summary>
+/// <summary>
+/// The serialized events of one Akka.Persistence <c>AtomicWrite</c>, after they have been checked against the journal's limits on size,
+/// tags and event count.
+/// </summary>
 /// <param name="Events">The events.</param>
 /// <param name="Tags">The tags of all events, or null if there are none.</param>
-/// <param name="SizeBytes">An upper bound for the write's share of a request.</param>
+/// <param name="SizeBytes">An upper bound for the bytes that the write adds to a request, including its keys and index entries.</param>
 internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<string>? Tags, long SizeBytes)
 {
     /// <summary>Each tag takes one of the 4,096 operations that fit into a transaction.</summary>
@@ -26,7 +29,7 @@ internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<st
     private const int KeyOverheadBytes = 80;
     private const int EventOverheadBytes = 24;
 
-    /// <summary>Throws if the write must be rejected.</summary>
+    /// <summary>Serializes a write. Throws if it must be rejected, because it exceeds a limit or cannot be serialized.</summary>
     public static SerializedWrite Create(ExtendedActorSystem system, AtomicWrite write, int maxBytes, int keyPrefixBytes)
     {
         var events = new StoredEvent[write.Size];
@@ -53,7 +56,10 @@ internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<st
             $"The write of '{write.PersistenceId}' at sequence number {write.LowestSequenceNr} has {problem}. Persist less at a time.");
     }
 
-    /// <summary>Includes the length field. Text with a lone surrogate is stored as UTF-16.</summary>
+    /// <summary>
+    /// Returns an upper bound for a string's stored size, including its length field. Three bytes per character cover both UTF-8 and the
+    /// UTF-16 that is used for text with a lone surrogate.
+    /// </summary>
     private static long GetSize(string text) => 4 + (Ascii.IsValid(text) ? text.Length : 3L * text.Length);
 
     private static StoredEvent Serialize(ExtendedActorSystem system, IPersistentRepresentation message, long now)

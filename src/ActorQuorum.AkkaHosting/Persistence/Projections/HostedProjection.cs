@@ -15,7 +15,10 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Projections;
 
-/// <summary>Runs a projection while its actor system lives, and reports its lag.</summary>
+/// <summary>
+/// Hosts one projection (a handler that builds a read model from journal events) that was added with <c>WithQuorumProjection</c>. It runs a
+/// <see cref="ProjectionProcess"/> until the actor system shuts down, and exposes the projection's lag as a health check and as metrics.
+/// </summary>
 internal sealed class HostedProjection(
     string name, ProjectionQuery query, Func<ProjectionBatch, Task> handle, QuorumProjectionOptions options) : IAkkaHealthCheck
 {
@@ -23,10 +26,13 @@ internal sealed class HostedProjection(
 
     private const string Phase = "quorum-projections";
 
-    /// <summary>The workers of a process that has crashed move after this time.</summary>
+    /// <summary>The TTL of this process's lease. If the process crashes, its workers move to other replicas after this time.</summary>
     private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(10);
 
-    /// <summary>The start waits this long for the registration, so that the first deletes of a new program keep their events.</summary>
+    /// <summary>
+    /// How long startup waits for projections to register with the journal. Until a new projection has registered, the journal does not
+    /// retain deleted events for it.
+    /// </summary>
     private static readonly TimeSpan s_startPatience = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan s_outageCheckPeriod = TimeSpan.FromMilliseconds(100);
@@ -34,7 +40,9 @@ internal sealed class HostedProjection(
     private volatile ProjectionProcess? _process;
     private TimeSpan _waited;
 
-    /// <summary>A phase of its own gives the last batches their time, and leaves the timeouts of the other phases alone.</summary>
+    /// <summary>
+    /// HOCON for a dedicated coordinated shutdown phase, which lets the last batches finish without changing the timeouts of other phases.
+    /// </summary>
     public static string PhaseSettings { get; } = $$"""
         akka.coordinated-shutdown.phases {
           {{Phase}} { timeout = {{(int)ProjectionPlan.Grace.TotalSeconds + 5}}s, depends-on = [service-requests-done] }
@@ -51,7 +59,7 @@ internal sealed class HostedProjection(
         var abort = new CancellationTokenSource();
         var running = Task.Run(() => RunAsync(system, process, stop.Token, abort.Token));
 
-        // A program with its own order of phases may not run the first one in time.
+        // Also stop in service-stop, because an application with its own order of phases may run the dedicated phase too late.
         foreach (var phase in new[] { Phase, CoordinatedShutdown.PhaseServiceStop })
         {
             CoordinatedShutdown.Get(system).AddTask(phase, $"quorum-projection-{name}", async () =>
@@ -69,7 +77,10 @@ internal sealed class HostedProjection(
         });
     }
 
-    /// <summary>All projections share one time limit, which the startup tasks between them do not use up.</summary>
+    /// <summary>
+    /// Delays startup until the projection has registered. All projections share one time limit, which counts only the time spent in this
+    /// method.
+    /// </summary>
     public async Task WaitForRegistrationAsync(ActorSystem system, List<HostedProjection> all)
     {
         var process = _process!;
@@ -78,7 +89,8 @@ internal sealed class HostedProjection(
             await process.Begun.WaitAsync(s_outageCheckPeriod, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (process.Begun.IsCompleted) return;
 
-            // Begun also waits for the lease of a crashed replica, which would leave no time for the next projection.
+            // Return as soon as it is registered. Begun also waits for a crashed replica's lease to expire, which would use up the shared
+            // time limit.
             if (process.Status.Registrars is [_, ..] registrars && registrars.All(next => next.Latest is { Exists: true })) return;
         }
 

@@ -17,9 +17,10 @@ public sealed class ProjectionBatch
     /// The transaction that is committed together with the offset after the handler returns, so that its writes happen exactly once.
     /// </summary>
     /// <remarks>
-    /// If one of your conditions is false, the handler receives the same events again. It receives them in smaller batches if it reads or
-    /// writes a key that this transaction already writes, or adds more than 127 conditions or writes. Reads never see the transaction's
-    /// writes, and the handling of one stored event must not write a key twice.
+    /// If one of your conditions is false, the handler receives the same events again. Reads never see this transaction's uncommitted
+    /// writes, so the events are delivered again in smaller batches if the handler reads or writes a key that the transaction already
+    /// writes. The same happens if it adds more than 127 conditions or writes. A single stored event cannot be split, so handling it must
+    /// not write a key twice.
     /// </remarks>
     public StoreTransaction Transaction { get; internal init; } = null!;
 
@@ -29,9 +30,13 @@ public sealed class ProjectionBatch
     /// <summary>The application's services. Each batch has its own dependency injection scope.</summary>
     public IServiceProvider Services { get; internal init; } = null!;
 
-    /// <summary>The slices (groups of persistence IDs) of this worker. They change with the number of workers.</summary>
+    /// <summary>
+    /// The slices (hash partitions of the persistence IDs) that this worker handles. They change with the number of workers.
+    /// </summary>
     public SliceRange Slices { get; internal init; } = SliceRange.All;
 
-    /// <summary>Cancelled when the worker has lost its slices, or 20 seconds after it was asked to move or to stop.</summary>
+    /// <summary>
+    /// Cancelled when the worker has lost ownership of its slices, or 20 seconds after it was asked to stop or to move to another replica.
+    /// </summary>
     public CancellationToken CancellationToken { get; internal init; }
 }

@@ -18,7 +18,10 @@ public static class QuorumProjectionExtensions
     /// probe. You must also call <c>WithQuorumPersistence</c>.
     /// </summary>
     /// <param name="builder">The builder.</param>
-    /// <param name="name">1 to 64 letters, digits, dots, hyphens and underscores. A new name begins with the first event.</param>
+    /// <param name="name">
+    /// The name under which the offsets are stored: 1 to 64 letters, digits, dots, hyphens and underscores. A projection with a new name
+    /// starts at the first event.
+    /// </param>
     /// <param name="query">The events that the handler receives.</param>
     /// <param name="handle">Handles a batch. Its writes to <see cref="ProjectionBatch.Transaction"/> happen exactly once.</param>
     /// <param name="configure">A callback that changes the settings, or null.</param>

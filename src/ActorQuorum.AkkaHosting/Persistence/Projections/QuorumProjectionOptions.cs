@@ -5,13 +5,18 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>The settings of a projection.</summary>
+/// <summary>The settings of a projection, which builds a read model from journal events. See <c>WithQuorumProjection</c>.</summary>
 public sealed class QuorumProjectionOptions
 {
-    /// <summary>How many workers share the slices, from 1 to 1,024. The default is 1. You can change it at any time.</summary>
+    /// <summary>
+    /// The number of parallel workers across all replicas, from 1 to 1,024. Each worker handles a share of the persistence IDs. The default
+    /// is 1. You can change it at any time.
+    /// </summary>
     public int Workers { get; set; } = 1;
 
-    /// <summary>The maximum number of stored events in a batch, from 1 to 10,000 (default 32). A worker never waits to fill one.</summary>
+    /// <summary>
+    /// The maximum number of stored events in a batch, from 1 to 10,000. The default is 32. A worker never waits to fill a batch.
+    /// </summary>
     public int BatchSize { get; set; } = 32;
 
     /// <summary>The <see cref="QuorumPersistenceOptions.Identifier"/> of the journal.</summary>
@@ -33,13 +38,16 @@ public sealed class QuorumProjectionOptions
     public TimeSpan MaxBackoff { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Whether the projection continues after a restore. Set this only if the whole read model is written through
-    /// <see cref="ProjectionBatch.Transaction"/> to the journal's only cluster, because any other read model keeps the effects of lost
-    /// events. By default, the projection stops, and its health check is degraded until an operator resumes it.
+    /// Whether the projection continues after its journal was restored from a backup. Set this only if the whole read model is written
+    /// through <see cref="ProjectionBatch.Transaction"/> to the journal's only cluster, because any other read model keeps the effects of
+    /// lost events. By default, the projection stops, and its health check is degraded until an operator resumes it.
     /// </summary>
     public bool ContinuesAfterRestore { get; set; }
 
-    /// <summary>Is called for each unreadable event, and returns true to skip it. By default, the projection keeps retrying.</summary>
+    /// <summary>
+    /// A callback that receives each unreadable event's error and returns true to skip the event. By default, the projection keeps
+    /// retrying.
+    /// </summary>
     public Func<UnreadableEventException, bool>? SkipUnreadable { get; set; }
 
     internal string? FindProblem()

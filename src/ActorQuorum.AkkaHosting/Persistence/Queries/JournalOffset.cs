@@ -4,8 +4,9 @@ using Akka.Persistence.Query;
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>
-/// The offset of a query that spans several clusters, or that is limited to some slices. To store any offset of this journal, whatever
-/// its type, call <c>ToString</c>, and read the text back with <see cref="Parse"/>.
+/// The offset of a journal query that spans several clusters, or that is limited to some slices (hash partitions of the persistence IDs).
+/// Other queries return Akka's <c>Sequence</c> offsets. To store an offset of either type, call <c>ToString</c>, and read the text back
+/// with <see cref="Parse"/>.
 /// </summary>
 #pragma warning disable CA1036 // Akka's offsets have no operators.
 public sealed class JournalOffset : Offset
@@ -37,7 +38,9 @@ public sealed class JournalOffset : Offset
         return text.Contains(':', StringComparison.Ordinal) ? new JournalOffset(position) : Sequence(position.GetOffset(0));
     }
 
-    /// <summary>Compares two offsets of one query. The other offset can be a <c>Sequence</c> from before the journal grew.</summary>
+    /// <summary>
+    /// Compares two offsets of one query. The other offset can be a <c>Sequence</c> from when the journal had a single cluster.
+    /// </summary>
     /// <param name="other">The other offset.</param>
     /// <returns>A positive number if this offset is later, 0 for the same event, and otherwise a negative number.</returns>
     public override int CompareTo(Offset? other)

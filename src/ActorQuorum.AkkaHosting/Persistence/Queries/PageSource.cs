@@ -5,11 +5,17 @@ using Akka.Streams.Supervision;
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>
-/// Emits the elements of a query's pages. It is one stage, because a program can start thousands of queries, and each stage makes a start
-/// slower. It reads one item ahead, so that a query completes without further demand.
+/// The Akka.Streams source behind every query of <see cref="QuorumReadJournal"/>. It reads pages of items from an async enumerable, and
+/// emits the elements of each item on demand.
 /// </summary>
+/// <remarks>
+/// It is a single stage rather than a chain of operators, because an application can start thousands of queries and each stage slows
+/// materialization. It reads one item ahead, so that a query completes without further demand.
+/// </remarks>
 /// <param name="pages">Starts the query.</param>
-/// <param name="expand">Returns the elements of an item. The stream's supervision decides about its exceptions.</param>
+/// <param name="expand">
+/// Converts an item into zero or more elements. Its exceptions are handled by the stream's supervision strategy.
+/// </param>
 internal sealed class PageSource<TItem, T>(Func<IAsyncEnumerable<IEnumerable<TItem>>> pages, Func<TItem, IEnumerable<T>> expand)
     : GraphStage<SourceShape<T>>
 {
@@ -32,7 +38,7 @@ internal sealed class PageSource<TItem, T>(Func<IAsyncEnumerable<IEnumerable<TIt
         private Action<Task<bool>> _onRead = null!;
         private Task _reading = Task.CompletedTask;
 
-        /// <summary>Its current item is the next one to expand. Null while a page is being read.</summary>
+        /// <summary>Positioned on the next item to expand. Null while a page is being read.</summary>
         private IEnumerator<TItem>? _items;
         private Task<bool>? _end;
 
@@ -105,7 +111,7 @@ internal sealed class PageSource<TItem, T>(Func<IAsyncEnumerable<IEnumerable<TIt
             }
             catch (Exception failure) when (_decider?.Invoke(failure) is Directive.Resume or Directive.Restart)
             {
-                // The program has chosen to skip such items.
+                // The application's supervision strategy skips the item.
             }
         }
 

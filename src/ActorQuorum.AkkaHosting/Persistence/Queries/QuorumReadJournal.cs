@@ -12,12 +12,16 @@ using Akka.Streams.Dsl;
 
 namespace ActorQuorum.AkkaHosting;
 
-/// <summary>Queries the journal. Get it with <c>system.ReadJournalFor&lt;QuorumReadJournal&gt;(QuorumReadJournal.Identifier)</c>.</summary>
+/// <summary>
+/// The Akka.Persistence.Query read journal for events that are stored in ActorQuorum. Get it with
+/// <c>system.ReadJournalFor&lt;QuorumReadJournal&gt;(QuorumReadJournal.Identifier)</c>.
+/// </summary>
 /// <remarks>
-/// A current query returns what was stored when it began, and fails if the cluster has no quorum. A live query waits for new events,
-/// and outlasts a loss of quorum. Offsets increase in the order in which the events were stored, but with gaps. A query from an
-/// offset that this journal has not issued fails with an <see cref="UnknownOffsetException"/>. With several clusters, each offset is a
-/// <see cref="JournalOffset"/>, and only the events of one persistence ID are ordered.
+/// <para>A query whose name starts with <c>Current</c> returns the events that were stored when it began, and fails if the cluster has no
+/// quorum. The other queries are live: they keep waiting for new events, and survive a loss of quorum.</para>
+/// <para>Offsets increase in the order in which the events were stored, but have gaps. A query from an offset that this journal has not
+/// issued fails with an <see cref="UnknownOffsetException"/>. If the journal has several clusters, each offset is a
+/// <see cref="JournalOffset"/>, and only the events of one persistence ID are ordered.</para>
 /// </remarks>
 public sealed class QuorumReadJournal
     : IPersistenceIdsQuery, ICurrentPersistenceIdsQuery, IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery,
@@ -46,7 +50,7 @@ public sealed class QuorumReadJournal
     internal JournalRouter Router => _live.Router;
 
     /// <summary>Returns a read journal whose queries can skip events that cannot be read.</summary>
-    /// <param name="skips">Is called for each unreadable event. It returns true to skip the event, or false to fail the stream.</param>
+    /// <param name="skips">Called for each unreadable event. It returns true to skip the event, or false to fail the stream.</param>
     /// <returns>A copy of this read journal.</returns>
     public QuorumReadJournal SkipUnreadable(Func<UnreadableEventException, bool> skips)
     {
@@ -55,7 +59,10 @@ public sealed class QuorumReadJournal
         return copy;
     }
 
-    /// <summary>Returns a read journal that is limited to some slices, so that several workers can share a query.</summary>
+    /// <summary>
+    /// Returns a read journal that is limited to some slices (hash partitions of the persistence IDs), so that several workers can share a
+    /// query.
+    /// </summary>
     /// <param name="slices">The slices. They limit all queries except those for one persistence ID.</param>
     /// <returns>A copy of this read journal. Unless it has all slices, its offsets are of the type <see cref="JournalOffset"/>.</returns>
     public QuorumReadJournal ForSlices(SliceRange slices)
@@ -118,7 +125,7 @@ public sealed class QuorumReadJournal
     private static Source<string, NotUsed> ToSource(Func<IAsyncEnumerable<IEnumerable<string>>> pages) =>
         Source.FromGraph(new PageSource<string, string>(pages, id => [id]));
 
-    /// <summary>Returns the time of a UUID (RFC 9562), or null if it has none.</summary>
+    /// <summary>Returns the timestamp of a version 1 or 7 UUID (RFC 9562) in ticks, or null for other versions.</summary>
     private static long? GetTicks(Guid uuid)
     {
         var high = BinaryPrimitives.ReadUInt64BigEndian(uuid.ToByteArray(bigEndian: true));
@@ -132,7 +139,7 @@ public sealed class QuorumReadJournal
 
     private static Func<IAsyncEnumerable<IEnumerable<FoundEvent>>> After(SlicedQueries queries, string? tag, JournalPosition position)
     {
-        // An offset of other slices fails at once.
+        // Validate here, so that an offset that was issued for different slices fails the call instead of the stream.
         var start = position.For(queries.Slices);
         return () => queries.ByTagAsync(tag, start);
     }
@@ -158,7 +165,10 @@ public sealed class QuorumReadJournal
             nameof(offset)),
     });
 
-    /// <summary>Runs only on demand, so that an unreadable event fails the stream after those before it.</summary>
+    /// <summary>
+    /// Deserializes an event and applies its event adapter. It runs only on downstream demand, so that an unreadable event fails the stream
+    /// only after the earlier events were emitted.
+    /// </summary>
     internal IEnumerable<EventEnvelope> ToEnvelopes(FoundEvent found)
     {
         var (offset, id, stored) = found;

@@ -11,7 +11,11 @@ using Akka.Persistence.Snapshot;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Snapshots;
 
-/// <summary>The snapshot store plugin. HOCON names this class.</summary>
+/// <summary>
+/// The Akka.Persistence snapshot store plugin that keeps actors' snapshots in ActorQuorum. HOCON names this class. It adapts Akka's plugin
+/// API to <see cref="SlicedSnapshots"/>, runs the operations of each persistence ID in order, and periodically deletes the remains of
+/// unfinished saves.
+/// </summary>
 #pragma warning disable CA1001 // The token source uses neither a wait handle nor a timer.
 internal sealed class QuorumSnapshotStore : SnapshotStore
 #pragma warning restore CA1001
@@ -23,7 +27,7 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     private readonly PluginSettings _settings;
     private readonly CancellationTokenSource _stopped = new();
 
-    /// <summary>Created on first use, so that an error in the setup reaches the persistent actors instead of a timeout.</summary>
+    /// <summary>Created on first use, so that the persistent actors receive a configuration error instead of a timeout.</summary>
     private readonly Lazy<SlicedSnapshots> _snapshots;
 
     /// <summary>The sender of the current message.</summary>
@@ -49,7 +53,8 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
             if (await snapshots.LoadAsync(actor, Convert(criteria), cancellationToken).ConfigureAwait(false) is not var (found, payload))
                 return null;
 
-            // With snapshot-is-optional, Akka goes on without a snapshot that cannot be read.
+            // Record the snapshot only after it has been deserialized, because with snapshot-is-optional, Akka recovers without an
+            // unreadable snapshot.
             actor.Snapshot = null;
             var state = payload.Deserialize(_system, "snapshot", persistenceId, found.SequenceNr);
             actor.Snapshot = found;
@@ -89,11 +94,11 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
         return false;
     }
 
-    /// <summary>A given timestamp must match.</summary>
+    /// <summary>Deletes one snapshot. If the metadata has a timestamp, the snapshot's timestamp must match it.</summary>
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken)
     {
-        // Akka deletes the snapshot of a failed save. But if only the answer was lost, it has replaced an earlier one, whose events may
-        // be gone. A snapshot is complete or invisible, so it can stay.
+        // Ignore the delete that Akka sends after a failed save. If only the response was lost, the new snapshot has replaced an earlier
+        // one whose events may be deleted. Keeping it is safe, because an incomplete snapshot is never visible.
         if (_failedSaves.Remove(metadata)) return Task.CompletedTask;
         var latest = metadata.Timestamp == DateTime.MinValue ? DateTime.MaxValue : metadata.Timestamp;
         return DeleteAsync(
