@@ -7,11 +7,13 @@ using Microsoft.Extensions.Options;
 namespace ActorQuorum.AspNetCore.DataProtection;
 
 /// <summary>
-/// Data protection names an application after its folder, which can differ between replicas. The name of the host replaces that default.
+/// Gives all replicas the same Data Protection application name, for <c>PersistKeysToQuorum</c>. ASP.NET Core's default is the path of the
+/// application's folder, which can differ between replicas, so it is replaced with <see cref="IHostEnvironment.ApplicationName"/>.
 /// </summary>
 /// <remarks>
-/// A program can also choose its folder's name itself, to keep its earlier cookies. Version 0.10 replaced that too. So the ring of such a
-/// program stays under the host's name, and payloads with that name stay readable.
+/// An application can also set the folder path as its name explicitly, to keep its existing cookies valid. That name is respected, but
+/// version 0.10 replaced it too. For compatibility, such an application's key ring therefore stays under the host's name, and a
+/// <see cref="FallbackProtector"/> still reads payloads that were protected with the host's name.
 /// </remarks>
 internal static class ApplicationName
 {
@@ -28,7 +30,9 @@ internal static class ApplicationName
     private static string? GetName(IServiceProvider services) =>
         services.GetRequiredService<IOptions<DataProtectionOptions>>().Value.ApplicationDiscriminator;
 
-    /// <summary>Returns null unless the name is that of the program's folder.</summary>
+    /// <summary>
+    /// Returns the host's application name if <paramref name="name"/> is the default (the folder path), and null otherwise.
+    /// </summary>
     private static string? GetHostNameForFolder(string? name, IServiceProvider services) =>
         name == services.GetApplicationUniqueIdentifier() ? services.GetService<IHostEnvironment>()?.ApplicationName : null;
 
@@ -38,7 +42,9 @@ internal static class ApplicationName
             options.ApplicationDiscriminator = name;
     }
 
-    /// <summary>Whether the program sets a name. The default comes from a class of data protection itself.</summary>
+    /// <summary>
+    /// Whether the application sets a name explicitly. It runs all option setups except Data Protection's own, which sets the default.
+    /// </summary>
     private static bool IsChosen(IServiceProvider services)
     {
         var options = new DataProtectionOptions();

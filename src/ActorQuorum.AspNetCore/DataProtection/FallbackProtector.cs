@@ -3,7 +3,10 @@ using Microsoft.AspNetCore.DataProtection;
 
 namespace ActorQuorum.AspNetCore.DataProtection;
 
-/// <summary>Protects with the application's current name, and also reads what was protected with its former one.</summary>
+/// <summary>
+/// A data protector that protects with the application's current name, but can also unprotect payloads (such as cookies) that were
+/// protected with its former name. See <see cref="ApplicationName"/> for when the name changes.
+/// </summary>
 internal sealed class FallbackProtector(IPersistedDataProtector current, IPersistedDataProtector former) : IPersistedDataProtector
 {
     public IDataProtector CreateProtector(string purpose) => new FallbackProtector(

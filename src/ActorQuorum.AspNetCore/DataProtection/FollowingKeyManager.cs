@@ -5,17 +5,22 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.AspNetCore.DataProtection;
 
-/// <summary>Lets another replica's change end the cache of the key ring. Data protection would keep it for up to a day.</summary>
+/// <summary>
+/// Decorates Data Protection's key manager so that <see cref="KeyRingFollower"/> can invalidate the cached key ring when another replica
+/// adds or revokes a key. Data Protection would otherwise keep its cache for up to a day.
+/// </summary>
 internal sealed class FollowingKeyManager(IKeyManager inner, ILogger<FollowingKeyManager> log) : IKeyManager, IDisposable
 {
     private readonly ConcurrentDictionary<Guid, bool> _unreadable = [];
     private volatile CancellationTokenSource _cache = new();
     private volatile CancellationTokenSource? _lastRead;
 
-    /// <summary>Whether data protection has begun to read the ring since the cache last expired.</summary>
+    /// <summary>Whether Data Protection has begun to reload the key ring since the cache last expired.</summary>
     public bool IsRead => _lastRead == _cache;
 
-    /// <summary>The sources are not disposed, because cached rings still use their tokens.</summary>
+    /// <summary>
+    /// Invalidates the cached key ring. The old token source is not disposed, because cached key rings still use its token.
+    /// </summary>
     public void ExpireCache() => Interlocked.Exchange(ref _cache, new()).Cancel();
 
     public CancellationToken GetCacheExpirationToken() => (_lastRead = _cache).Token;
@@ -23,8 +28,8 @@ internal sealed class FollowingKeyManager(IKeyManager inner, ILogger<FollowingKe
     public void Dispose() => ExpireCache();
 
     /// <summary>
-    /// Leaves out the newest keys if only an older one can be decrypted. Data protection would answer such a key with a new one of its own,
-    /// and so would the replica with the other certificate, without end.
+    /// Returns the keys, without those that cannot be decrypted and are newer than the newest usable key. Otherwise Data Protection would
+    /// create a replacement key, which a replica with a different certificate would replace in turn, endlessly.
     /// </summary>
     public IReadOnlyCollection<IKey> GetAllKeys()
     {

@@ -6,7 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.AspNetCore.DataProtection;
 
-/// <summary>Makes this replica read the key ring again when another one has added or revoked a key.</summary>
+/// <summary>
+/// A background service that watches the Data Protection key ring in the store, and makes this replica reload it when another replica has
+/// added or revoked a key.
+/// </summary>
 internal sealed class KeyRingFollower(
     QuorumXmlRepository repository, IKeyManager keys, IKeyRingProvider ring, ILogger<KeyRingFollower> log) : BackgroundService
 {
@@ -24,13 +27,14 @@ internal sealed class KeyRingFollower(
             {
                 manager.ExpireCache();
 
-                // A use of an expired ring takes an earlier result, or only begins to read the new one. That must not be a user's request.
+                // Trigger the reload here, so that no user request gets the old key ring. A call after the expiry can return the cached
+                // ring, or merely start the reload, so poll until the reload has begun.
                 for (ring.GetCurrentKeyRing(); !manager.IsRead; ring.GetCurrentKeyRing())
                     await Task.Delay(s_pause, Scheduler.Time, stoppingToken).ConfigureAwait(false);
             }
             catch (Exception error) when (!stoppingToken.IsCancellationRequested)
             {
-                // Data protection tries again at its next use.
+                // Data Protection retries the next time that it is used.
                 manager.ExpireCache();
                 log.LogWarning(error, "Cannot read the changed key ring");
             }

@@ -31,7 +31,7 @@ public static class QuorumDataProtectionBuilderExtensions
             prefix ?? $"data-protection/{Uri.EscapeDataString(ApplicationName.OfRing(provider))}/"));
         services.AddOptions<KeyManagementOptions>().Configure<QuorumXmlRepository>((options, keys) => options.XmlRepository = keys);
 
-        // A program's own manager stays, and keeps its own cache.
+        // Decorate only the default key manager. An application's own manager is left in place, with its own caching.
         if (services.LastOrDefault(service => service.ServiceType == typeof(IKeyManager))?.ImplementationType == typeof(XmlKeyManager))
         {
             services.TryAddSingleton<XmlKeyManager>();

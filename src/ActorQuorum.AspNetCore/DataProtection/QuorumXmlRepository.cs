@@ -7,25 +7,33 @@ using Microsoft.AspNetCore.DataProtection.Repositories;
 
 namespace ActorQuorum.AspNetCore.DataProtection;
 
-/// <summary>Stores each element of a key ring as one key, which is named after the hash of its text.</summary>
+/// <summary>
+/// The Data Protection repository behind <c>PersistKeysToQuorum</c>. It stores each XML element of the key ring under the key PREFIX~HASH,
+/// where HASH is derived from the element's text. It also keeps a <see cref="LocalCopy"/> of those keys, to detect changes and to serve
+/// reads during an outage.
+/// </summary>
 internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IXmlRepository, IDisposable
 {
     private const int NameBytes = 16;
 
-    /// <summary>Precedes the hash, and so shows where the prefix ends. Keys of earlier releases lack it.</summary>
+    /// <summary>
+    /// Precedes the hash in a key, and thereby marks the end of the prefix. Keys that earlier releases wrote do not have it.
+    /// </summary>
     private const char NameMark = '~';
 
-    /// <summary>How long a call waits while the client is cut off. It outlasts an election.</summary>
+    /// <summary>How long a call waits while the client cannot reach the cluster. This is longer than an election takes.</summary>
     private static readonly TimeSpan s_maxOutageWait = TimeSpan.FromSeconds(2);
 
     private readonly int _prefixBytes = Bytes.FromString(prefix).Length;
 
-    /// <summary>The last call that was given up in an outage. No other call waits while it is still trying.</summary>
+    /// <summary>The last call that timed out during an outage. While it is still retrying, other calls fail immediately.</summary>
     private volatile Task? _abandoned;
 
     public LocalCopy Copy { get; } = new(store, StoreRange.StartingWith(prefix));
 
-    /// <summary>Reads the store, because data protection must see the key that it has just added. In an outage, it uses the copy.</summary>
+    /// <summary>
+    /// Reads from the store, because Data Protection must see a key that it has just added. During an outage, falls back to the local copy.
+    /// </summary>
     public IReadOnlyCollection<XElement> GetAllElements()
     {
         IEnumerable<StoreEntry> entries;
@@ -51,7 +59,8 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
     public void Dispose() => Copy.Dispose();
 
     /// <summary>
-    /// The interface is synchronous, and data protection calls it within a lock that requests wait for. So a known outage fails at once.
+    /// Blocks on a store call, because <see cref="IXmlRepository"/> is synchronous. It fails fast during a known outage, because Data
+    /// Protection calls it while holding a lock that requests wait for.
     /// </summary>
     private T Wait<T>(Func<Task<T>> work)
     {
@@ -71,8 +80,8 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
     }
 
     /// <summary>
-    /// Whether a key belongs to a ring such as <c>keys/shop-test</c>, if this is <c>keys/shop</c>. A key without the mark stays in both,
-    /// because an earlier release may have used it for either.
+    /// Whether a key belongs to another key ring with a longer prefix, such as <c>keys/shop-test</c> if this prefix is <c>keys/shop</c>. A
+    /// key without the separator counts for both rings, because an earlier release may have written it for either.
     /// </summary>
     private bool IsOfLongerPrefix(ReadOnlySpan<byte> key)
     {
@@ -80,7 +89,7 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
         return markAt > _prefixBytes && key[markAt] == NameMark;
     }
 
-    /// <summary>A damaged element is not skipped, because it could revoke a key.</summary>
+    /// <summary>Throws for a corrupt element instead of skipping it, because the element could be a key's revocation.</summary>
     private static XElement Parse(StoreEntry entry)
     {
         try

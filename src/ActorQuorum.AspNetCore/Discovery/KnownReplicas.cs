@@ -5,12 +5,19 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.AspNetCore.Discovery;
 
 /// <summary>
-/// The replicas of all services. After an outage or a restore, they may have to register again. So for a while, a service without any
-/// keeps those that it had. Any thread can use this class.
+/// The addresses of each service's replicas, derived from the <see cref="LocalCopy"/> of the registrations that
+/// <see cref="QuorumEndpointProviderFactory"/> keeps. This class is thread-safe.
 /// </summary>
+/// <remarks>
+/// After an outage or a restore, registrations can be missing although their replicas are alive. For a grace period, a service that has no
+/// registrations therefore keeps its previous addresses.
+/// </remarks>
 internal sealed class KnownReplicas
 {
-    /// <summary>This exceeds the default life of a registration, which can end only that long after the outage.</summary>
+    /// <summary>
+    /// The grace period. It exceeds a registration's default TTL, because a registration can still expire up to one TTL after the outage
+    /// ends.
+    /// </summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
@@ -18,7 +25,7 @@ internal sealed class KnownReplicas
     private LocalCopyState? _seen;
     private long? _returnedAt;
 
-    /// <summary>Returns whether a service keeps its former replicas.</summary>
+    /// <summary>Rebuilds the table from the copy. Returns whether any service is still using its previous addresses.</summary>
     public bool Update(LocalCopy copy)
     {
         lock (_gate)

@@ -5,10 +5,13 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.AspNetCore.Discovery;
 
-/// <summary>Turns the addresses at which a server listens into URLs that other machines can call.</summary>
+/// <summary>
+/// Determines the URLs that <see cref="ReplicaRegistration"/> publishes for this replica. Unless they are configured, it takes the server's
+/// listening addresses, and replaces a wildcard host with an IP address that other machines can reach.
+/// </summary>
 internal static class OwnAddresses
 {
-    /// <exception cref="InvalidOperationException">There is no such address.</exception>
+    /// <exception cref="InvalidOperationException">No address was found, or an address is not an absolute URL.</exception>
     public static List<Uri> Select(QuorumRegistrationOptions options, IEnumerable<string> listening)
     {
         List<Uri> addresses = [.. options.Addresses ?? listening.Select(BindingAddress.Parse)

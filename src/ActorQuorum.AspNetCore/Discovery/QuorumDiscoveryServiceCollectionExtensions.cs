@@ -10,12 +10,18 @@ using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds service discovery that is backed by the cluster.</summary>
+/// <summary>
+/// Adds .NET service discovery that is backed by ActorQuorum. A service's replicas call <see cref="AddQuorumRegistration"/>, and its
+/// callers call <see cref="AddQuorumDiscovery"/>.
+/// </summary>
 public static class QuorumDiscoveryServiceCollectionExtensions
 {
-    /// <summary>Makes the clients of <c>IHttpClientFactory</c> and gRPC send <c>http://NAME</c> to the live replicas in turn.</summary>
+    /// <summary>
+    /// Makes <c>IHttpClientFactory</c> and gRPC clients send requests for <c>http://NAME</c> to the registered replicas of that service, in
+    /// round-robin order.
+    /// </summary>
     /// <remarks>
-    /// A name without a registered replica is passed on to the other providers of .NET's service discovery: the configuration, and DNS.
+    /// A name without a registered replica is passed on to the other providers of .NET service discovery, which are configuration and DNS.
     /// </remarks>
     /// <param name="services">The service collection.</param>
     /// <returns>The same service collection.</returns>
@@ -30,7 +36,7 @@ public static class QuorumDiscoveryServiceCollectionExtensions
             provider.GetRequiredService<ILogger<QuorumEndpointProviderFactory>>()));
         services.AddHostedService(provider => provider.GetRequiredService<QuorumEndpointProviderFactory>());
 
-        // The providers are asked in this order, and the last one accepts every name.
+        // Insert this provider first, because providers are queried in order and the last one accepts every name.
         services.Insert(0, ServiceDescriptor.Singleton<IServiceEndpointProviderFactory>(
             provider => provider.GetRequiredService<QuorumEndpointProviderFactory>()));
         services.AddSingleton<IHttpMessageHandlerBuilderFilter, ResolveLastFilter>();

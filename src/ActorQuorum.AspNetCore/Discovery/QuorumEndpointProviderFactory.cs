@@ -10,8 +10,13 @@ using Microsoft.Extensions.ServiceDiscovery;
 
 namespace ActorQuorum.AspNetCore.Discovery;
 
-/// <summary>Resolves names from one local copy of all replicas. In an outage, the last known replicas stay.</summary>
-/// <remarks>It is a hosted service, so that the host creates it, and the copy is read before the first call needs it.</remarks>
+/// <summary>
+/// The .NET service discovery provider behind <c>AddQuorumDiscovery</c>. It resolves service names from one <see cref="LocalCopy"/> of all
+/// replica registrations, and keeps returning the last known replicas during an outage.
+/// </summary>
+/// <remarks>
+/// It is a hosted service only so that the host creates it at startup, which starts loading the copy before the first request needs it.
+/// </remarks>
 internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFactory, IHostedService, IDisposable
 {
     private readonly LocalCopy _copy;
@@ -74,7 +79,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
         await Interlocked.Exchange(ref _changed, new()).CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Returns the addresses with the first of the wanted schemes that any replica has.</summary>
+    /// <summary>Returns a service's addresses for the first of the requested schemes that any replica offers.</summary>
     private List<Uri> Find(string prefix, IReadOnlyList<string> schemes)
     {
         var allowed = _known.Find(_copy, prefix)
@@ -92,7 +97,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
         {
             if (endpoints.Endpoints.Count > 0) return;
 
-            // If the first read fails, the other providers can still know the name.
+            // Ignore a failed first read, because the other providers may still resolve the name.
             Task loading = owner._copy.LoadAsync(patience: default, cancellationToken);
             await loading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             endpoints.AddChangeToken(new CancellationChangeToken(owner._changed.Token));

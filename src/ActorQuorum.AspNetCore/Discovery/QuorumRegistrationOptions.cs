@@ -17,7 +17,10 @@ public sealed record QuorumRegistrationOptions
     /// <summary>Selects one port of a server that has several, such as its port for gRPC. By default, all are used.</summary>
     public int? Port { get; init; }
 
-    /// <summary>Selects health checks that run every two seconds. While one is unhealthy, the replica is not listed.</summary>
+    /// <summary>
+    /// Selects health checks to run every two seconds. While any of them is unhealthy, the replica is deregistered. By default, no checks
+    /// run.
+    /// </summary>
     public Func<HealthCheckRegistration, bool>? HealthChecks { get; init; }
 
     /// <summary>

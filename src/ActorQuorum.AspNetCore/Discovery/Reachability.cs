@@ -5,10 +5,13 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.AspNetCore.Discovery;
 
-/// <summary>Remembers for all clients of a program which replicas do not answer.</summary>
+/// <summary>
+/// The health of each replica that this application calls through service discovery. All HTTP clients share it, so that
+/// <see cref="ReplicaHandler"/> can avoid replicas that fail or do not respond (passive health checking).
+/// </summary>
 internal sealed class Reachability
 {
-    /// <summary>The addresses of former replicas must not pile up.</summary>
+    /// <summary>The table is cleared at this size, so that the addresses of former replicas do not accumulate.</summary>
     private const int MaxAddresses = 10_000;
 
     private readonly ConcurrentDictionary<DnsEndPoint, ReplicaAddress> _addresses = [];
@@ -22,16 +25,23 @@ internal sealed class Reachability
     }
 }
 
-/// <summary>The host and the port of a replica. Any thread can use this class.</summary>
+/// <summary>The observed health of one replica (a host and a port). This class is thread-safe.</summary>
+/// <remarks>
+/// There are three kinds of bad health. A suspect replica has recently failed a request or stayed silent. An unreachable replica is a
+/// suspect one to which connecting has failed. A failing replica responds, but with errors.
+/// </remarks>
 internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 {
-    /// <summary>One success does not end a failure, because a replica can fail on some routes and work on others.</summary>
+    /// <summary>
+    /// The number of recent responses that are evaluated. One success does not clear a failure, because a replica can fail on some routes
+    /// and work on others.
+    /// </summary>
     private const int RecentResponses = 8;
 
-    /// <summary>TCP repeats a lost handshake after a second.</summary>
+    /// <summary>Allows for one TCP retransmission of a lost handshake, which occurs after a second.</summary>
     private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>By default, a replica that has crashed is listed for this long.</summary>
+    /// <summary>How long a replica stays suspect. This equals the default TTL, for which a crashed replica remains registered.</summary>
     private static readonly TimeSpan s_suspicion = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan s_slowRouteMemory = TimeSpan.FromMinutes(1);
@@ -57,18 +67,21 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
     public long Answers => Volatile.Read(ref _answers);
 
     /// <summary>
-    /// Whether it has recently failed or was overloaded. Errors are quick, and must not attract the calls of slower replicas. A healthy
-    /// replica also returns errors such as 404, so those count only if they are at least half of its recent responses.
+    /// Whether the replica has recently returned a server error or was overloaded. Errors are fast, so a failing replica must not attract
+    /// the traffic of slower replicas. A healthy replica also returns errors such as 404, so those count only if they make up at least half
+    /// of its recent responses.
     /// </summary>
     public bool IsFailing =>
         Answers < Volatile.Read(ref _recoversAtAnswer) || 2 * byte.PopCount(_recentErrors) >= Math.Clamp(Answers, 1, RecentResponses);
 
-    /// <summary>Whether it is suspect because connecting has failed. A replica that is only silent may be serving a slow route.</summary>
+    /// <summary>
+    /// Whether the replica is suspect because connecting has failed. A replica that is merely silent may be serving a slow route.
+    /// </summary>
     public bool IsUnreachable => _hasNoConnection && IsSuspect;
 
     public bool HasRecentError => _recentErrors != 0;
 
-    /// <summary>Whether a silence has recently ended with a response, which shows that the replica was slow and not hung.</summary>
+    /// <summary>Whether the replica recently responded after a silence, which shows that it was slow rather than hung.</summary>
     public bool ServesSlowRoute =>
         Volatile.Read(ref _slowResponseAt) is not 0 and var respondedAt && Scheduler.Time.GetElapsedTime(respondedAt) < s_slowRouteMemory;
 
@@ -95,12 +108,15 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 
     public void OnCalled() => Interlocked.Increment(ref _calls);
 
-    /// <summary>Returns false until the other replicas have had as many calls since this one's last turn as in a round robin.</summary>
+    /// <summary>
+    /// Limits a failing replica to its round-robin share. Returns true only if its peers have received, on average, one call each since its
+    /// last turn.
+    /// </summary>
     public bool TryTakeTurn(IReadOnlyCollection<ReplicaAddress> peers)
     {
         lock (_gate)
         {
-            // The sum falls when a peer leaves.
+            // The sum can decrease when a peer is deregistered.
             var peerCalls = peers.Sum(peer => Volatile.Read(ref peer._calls));
             if (peerCalls >= _peerCallsAtLastTurn && peerCalls < _peerCallsAtLastTurn + peers.Count) return false;
             _peerCallsAtLastTurn = peerCalls;
@@ -110,7 +126,7 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 
     public void OnAnswered(HttpResponseMessage response)
     {
-        // A gRPC call that fails at once has the HTTP status 200, and its own status in the headers.
+        // A gRPC call that fails immediately has HTTP status 200, and reports its error in the grpc-status header.
         var isError = response.StatusCode >= HttpStatusCode.BadRequest
             || (response.Headers.NonValidated.TryGetValues("grpc-status", out var status) && status.ToString() != "0");
         lock (_gate) _recentErrors = unchecked((byte)((_recentErrors << 1) | (isError ? 1 : 0)));
@@ -129,7 +145,8 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
         _hasFailed = true;
     }
 
-    /// <param name="isLimited">Whether to give up soon, because another replica can take the request.</param>
+    /// <summary>Opens a TCP connection to the replica.</summary>
+    /// <param name="isLimited">Whether to apply the short connect timeout, because another replica can take the request.</param>
     /// <param name="cancellationToken">Stops the attempt.</param>
     public async ValueTask<Stream> ConnectAsync(bool isLimited, CancellationToken cancellationToken)
     {
@@ -146,14 +163,20 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
         }
     }
 
-    /// <summary>Tries a new connection, one at a time. Behind a proxy or a program's own handler, it cannot tell.</summary>
+    /// <summary>
+    /// Probes with a new connection whether the replica's host is down. Concurrent callers share one probe. Returns false if requests go
+    /// through a proxy or the application's own handler, where a direct probe proves nothing.
+    /// </summary>
     public Task<bool> IsMachineGoneAsync()
     {
         if (!_isDirect) return Task.FromResult(false);
         lock (_gate) return _probe = _probe is { IsCompleted: false } ? _probe : ProbeAsync();
     }
 
-    /// <summary>A server that stops refuses new connections, but still finishes its requests.</summary>
+    /// <summary>
+    /// A refused connection does not count as down, because a server that is shutting down refuses new connections but still finishes its
+    /// requests.
+    /// </summary>
     private async Task<bool> ProbeAsync()
     {
         try

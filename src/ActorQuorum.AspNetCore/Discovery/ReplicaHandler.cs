@@ -6,30 +6,44 @@ using Microsoft.Extensions.ServiceDiscovery.Http;
 namespace ActorQuorum.AspNetCore.Discovery;
 
 /// <summary>
-/// Passes over the replicas that cannot be reached. A circuit breaker above it would count their failures against all replicas. It repeats
-/// a request only if that was not sent, or if it only reads and its replica's machine is gone.
+/// The HTTP handler that adds client-side failover to service discovery. It skips unhealthy replicas itself, because a circuit breaker
+/// higher in the pipeline would count one replica's failures against the whole service.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Pass the request to .NET's resolver, which picks the next replica in round-robin order and returns the request through
+/// <see cref="ReturningHandler"/>.</item>
+/// <item>If that replica is unhealthy and a better one exists, ask the resolver again.</item>
+/// <item>Send the request, and record the outcome in <see cref="Reachability"/>.</item>
+/// <item>Retry on another replica only if the request was never sent, or if it is a GET or HEAD and the replica's host is down.</item>
+/// </list>
+/// </remarks>
 internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachability reachability, IServiceProvider services)
     : DelegatingHandler
 {
     private const int MaxAttempts = 16;
 
-    /// <summary>Other requests take their turns in between, so one request can meet the same replica again.</summary>
+    /// <summary>
+    /// The limit on skipped replicas. It is high because concurrent requests also advance the round robin, so one request can get the same
+    /// replica repeatedly.
+    /// </summary>
     private const int MaxTurns = 256;
 
-    /// <summary>A replica that gives no answer at all for this long gets no further requests, while others answer.</summary>
+    /// <summary>
+    /// A replica that returns no response to any request for this long becomes suspect, and is skipped while other replicas respond.
+    /// </summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan s_probePause = TimeSpan.FromSeconds(2);
     private static readonly HttpRequestOptionsKey<Delivery> s_delivery = new(typeof(ReplicaHandler).FullName!);
 
-    /// <summary>Tells the sender to ask the resolver for the next replica.</summary>
+    /// <summary>A sentinel response that makes <see cref="SendAsync"/> ask the resolver for the next replica.</summary>
     private static readonly HttpResponseMessage s_passedOver = new();
 
     public static HttpMessageInvoker CreateResolver(IServiceDiscoveryHttpMessageHandlerFactory factory) =>
         new(factory.CreateHandler(new ReturningHandler()));
 
-    /// <summary>Opens all connections of a client. Only those to replicas get a time limit.</summary>
+    /// <summary>The connect callback for all connections of a client. Only connections to replicas get the short connect timeout.</summary>
     public static ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
         context.InitialRequestMessage.Options.TryGetValue(s_delivery, out var delivery) && delivery.Target is { } target
             && target.Is(context.DnsEndPoint)
@@ -50,7 +64,10 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         or HttpRequestError.NameResolutionError or HttpRequestError.SecureConnectionError or HttpRequestError.ProxyTunnelError
         || error.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
 
-    /// <summary>A suspect replica's turn goes to the replicas that work, so a failing one gets no more than its own turns.</summary>
+    /// <summary>
+    /// Whether a healthier replica should take the request. A failing replica is held to its round-robin share, so that the traffic of
+    /// suspect replicas goes to those that work.
+    /// </summary>
     private static bool ShouldSkip(ReplicaAddress target, IEnumerable<ReplicaAddress> others)
     {
         if (!target.IsSuspect && !target.IsFailing) return false;
@@ -59,11 +76,14 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         if (target.IsSuspect && peers.Exists(CanTakeOver)) return true;
         return target.IsFailing && peers.Exists(peer => !peer.IsFailing && !peer.IsUnreachable) && !target.TryTakeTurn(peers);
 
-        // A peer with errors may be quick only because it fails on the slow route.
+        // A peer with errors may be fast only because it fails on the route that is slow on the target.
         bool CanTakeOver(ReplicaAddress peer) => !peer.IsSuspect && !peer.IsFailing && !(target.ServesSlowRoute && peer.HasRecentError);
     }
 
-    /// <summary>Waits for a request. Returns true instead if it can be repeated, and its replica's machine is gone.</summary>
+    /// <summary>
+    /// Waits for a response, and marks the replica as suspect if it stays silent. Returns true if the request should be abandoned, because
+    /// it can be retried and the replica's host is down.
+    /// </summary>
     private static async Task<bool> WaitAsync(Task sending, ReplicaAddress target, bool canRepeat)
     {
         for (var pause = s_maxSilence; ; pause = s_probePause)
@@ -73,7 +93,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
             if (sending.IsCompleted) return false;
             if (target.Answers != answers) continue;
 
-            // Only once, so that a long request does not keep its replica out.
+            // Mark it only once, so that one long request does not keep its replica excluded.
             if (pause == s_maxSilence) target.Suspect(isUnreachable: false);
             if (!canRepeat) return false;
             var probing = target.IsMachineGoneAsync();
@@ -97,7 +117,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         var onlyReads = request.Content is null && (request.Method == HttpMethod.Get || request.Method == HttpMethod.Head);
         var canRepeat = delivery.HasChoice && onlyReads;
 
-        // An idle connection can lead to a machine that is gone, and this request could not be taken back from it.
+        // Probe before sending a request that cannot be retried, because an idle pooled connection can lead to a host that is down.
         if (delivery.HasChoice && !onlyReads && !target.WasJustSeen
             && await target.IsMachineGoneAsync().WaitAsync(caller).ConfigureAwait(false))
         {
@@ -106,10 +126,11 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
             return s_passedOver;
         }
 
-        // .NET sends a request without content again if its connection closes. A refusal would then not prove that it was unsent.
+        // Add empty content, because .NET resends a request without content when its connection closes. A refused connection would then not
+        // prove that the request was never sent.
         if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Patch) request.Content ??= new ByteArrayContent([]);
 
-        // A request with content keeps its token, because it can go on after the response has begun.
+        // A request with content keeps the caller's token, because its upload can continue after the response has begun.
         using var givenUp = canRepeat ? CancellationTokenSource.CreateLinkedTokenSource(caller) : null;
         try
         {
@@ -122,7 +143,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         }
         catch (Exception error) when (error is HttpRequestException or OperationCanceledException && !caller.IsCancellationRequested)
         {
-            // After a redirect, the replica has handled the request, and another server has failed.
+            // If the URL has changed, the replica responded with a redirect, and the failure belongs to another server.
             var isAbandoned = givenUp?.IsCancellationRequested == true;
             if (!ReferenceEquals(request.RequestUri, url) && !isAbandoned) throw;
             delivery.Failed.Add(target);
@@ -135,7 +156,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         }
     }
 
-    /// <summary>One request on its way through the replicas.</summary>
+    /// <summary>The failover state of one request.</summary>
     private sealed record Delivery(ReplicaHandler Sender, string Service)
     {
         public List<ReplicaAddress> Failed { get; } = [];
@@ -144,11 +165,13 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
 
         public ReplicaAddress? Target { get; set; }
 
-        /// <summary>Whether another replica could take it.</summary>
+        /// <summary>Whether another replica could take the request.</summary>
         public bool HasChoice { get; set; }
     }
 
-    /// <summary>Gives a resolved request back to its client.</summary>
+    /// <summary>
+    /// The inner handler of the shared resolver. It passes each resolved request back to the <see cref="ReplicaHandler"/> that sent it.
+    /// </summary>
     private sealed class ReturningHandler : HttpMessageHandler
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

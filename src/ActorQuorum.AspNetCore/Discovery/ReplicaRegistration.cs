@@ -9,7 +9,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.AspNetCore.Discovery;
 
-/// <summary>Keeps this replica's key in the store, from when its server listens until shortly before it stops accepting requests.</summary>
+/// <summary>
+/// The hosted service behind <c>AddQuorumRegistration</c>. It publishes this replica's URLs as a leased key from when its server listens
+/// until shortly before the server stops, and removes the key while the selected health checks fail.
+/// </summary>
 internal sealed class ReplicaRegistration(
     QuorumStore store, string service, QuorumRegistrationOptions options, IServer? server, HealthCheckService? health, ILogger log)
     : IHostedLifecycleService, IDisposable
@@ -31,14 +34,17 @@ internal sealed class ReplicaRegistration(
             return Task.CompletedTask;
         if (options.HealthChecks is not null && health is null)
             throw new InvalidOperationException("QuorumRegistrationOptions.HealthChecks needs services.AddHealthChecks().");
-        // A simulated program has no server.
+        // A simulated application has no server, so derive an address from its process name.
         string[] otherwise = Scheduler.ProcessName is { } name ? [$"http://{name}:{options.Port ?? 80}"] : [];
         var addresses = OwnAddresses.Select(options, server?.Features.Get<IServerAddressesFeature>()?.Addresses ?? otherwise);
         _running = Task.Run(() => RunAsync(string.Join(' ', addresses.Select(address => address.AbsoluteUri))), CancellationToken.None);
         return Task.CompletedTask;
     }
 
-    /// <summary>The host stops its server only after this phase.</summary>
+    /// <summary>
+    /// Deregisters, and then keeps serving for <see cref="QuorumRegistrationOptions.LeaveDelay"/>. The host stops its server only after
+    /// this phase.
+    /// </summary>
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
         if (Interlocked.Exchange(ref _running, null) is not { } running) return;
@@ -68,7 +74,7 @@ internal sealed class ReplicaRegistration(
         }
     }
 
-    /// <summary>Returns false if the host stops first.</summary>
+    /// <summary>Waits until the replica's health equals <paramref name="isHealthy"/>. Returns false if the host stops first.</summary>
     private async Task<bool> WaitForHealthAsync(bool isHealthy)
     {
         while (!_stop.IsCancellationRequested)
@@ -81,7 +87,10 @@ internal sealed class ReplicaRegistration(
         return false;
     }
 
-    /// <summary>An outage of the quorum fails the checks of all replicas. So a failure counts only between two of its answers.</summary>
+    /// <summary>
+    /// Whether this replica itself is unhealthy. An ActorQuorum outage can fail the health checks of all replicas at once, so a failure
+    /// counts only if it occurs twice and the store responds after each check.
+    /// </summary>
     private async Task<bool> HasOwnTroubleAsync()
     {
         for (var check = 0; check < 2; check++)
@@ -115,7 +124,9 @@ internal sealed class ReplicaRegistration(
         LeavingAsync = LeaveAsync,
     };
 
-    /// <summary>A delete is retried for longer than the revocation of the lease, so it outlasts an election.</summary>
+    /// <summary>
+    /// Deletes the key explicitly, because a delete is retried for longer than a lease revocation, and therefore survives an election.
+    /// </summary>
     private async Task LeaveAsync()
     {
         try

@@ -5,13 +5,19 @@ using Microsoft.Extensions.ServiceDiscovery.Http;
 
 namespace ActorQuorum.AspNetCore.Discovery;
 
-/// <summary>Chooses the replica after a client's other handlers, so that a retry can go to another one.</summary>
-/// <remarks>It gets its services at the first request. They need loggers, and a logger can need an HTTP client.</remarks>
+/// <summary>
+/// Replaces .NET's service discovery handler in each HTTP client with a <see cref="ReplicaHandler"/> at the end of the pipeline, so that a
+/// retry by an earlier handler can go to a different replica.
+/// </summary>
+/// <remarks>
+/// The filter resolves its services only at the first request, to avoid a dependency cycle: they need loggers, and a logger can need an
+/// HTTP client.
+/// </remarks>
 internal sealed class ResolveLastFilter(IServiceProvider services) : IHttpMessageHandlerBuilderFilter, IDisposable
 {
     private readonly Reachability _reachability = new();
 
-    /// <summary>All clients share one resolver, because each leaves a timer behind at its end (dotnet/extensions#7670).</summary>
+    /// <summary>All clients share one resolver, because each resolver leaks a timer when it is disposed (dotnet/extensions#7670).</summary>
     private readonly Lazy<HttpMessageInvoker> _resolver =
         new(() => ReplicaHandler.CreateResolver(services.GetRequiredService<IServiceDiscoveryHttpMessageHandlerFactory>()));
 
@@ -29,7 +35,7 @@ internal sealed class ResolveLastFilter(IServiceProvider services) : IHttpMessag
         }
         catch (InvalidOperationException)
         {
-            // The program shares a handler that is in use. Its own timeouts apply then.
+            // The application shares a handler that is already in use and cannot be changed, so that handler's own connect timeout applies.
         }
     };
 

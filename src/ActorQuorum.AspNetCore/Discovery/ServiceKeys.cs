@@ -2,17 +2,25 @@ using System.Text.RegularExpressions;
 
 namespace ActorQuorum.AspNetCore.Discovery;
 
-/// <summary>A replica is the key <c>services/NAME/ID</c>, whose value has its URLs with spaces between them.</summary>
+/// <summary>
+/// The key layout of ASP.NET Core service discovery. Each replica is registered as the key <c>services/NAME/ID</c>, whose value is its URLs
+/// separated by spaces.
+/// </summary>
 internal static partial class ServiceKeys
 {
     public const string Root = "services/";
 
     public static string GetPrefix(string service) => $"{Root}{service.ToLowerInvariant()}/";
 
-    /// <summary>A name has no other dots, so that the requests to other hosts never depend on the quorum.</summary>
+    /// <summary>
+    /// Whether a host name can be a service name. Dots are allowed only after an endpoint prefix such as <c>_grpc.</c>, so that requests to
+    /// ordinary hosts never depend on ActorQuorum.
+    /// </summary>
     public static bool IsName(string name) => Name().IsMatch(name) && !name.Equals("localhost", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Leaves out what is not an absolute URL, because anyone can write such a key.</summary>
+    /// <summary>
+    /// Parses a registration's value. It skips text that is not an absolute URL, because any client can write these keys.
+    /// </summary>
     public static IEnumerable<Uri> ReadAddresses(Bytes value) => value.ToString()
         .Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
         .Select(text => Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Host.Length > 0 ? url : null).OfType<Uri>();
