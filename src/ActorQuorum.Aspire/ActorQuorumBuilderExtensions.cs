@@ -7,11 +7,14 @@ public static class ActorQuorumBuilderExtensions
 {
     private const string Setting = "ACTORQUORUM__";
 
-    /// <summary>Runs one node for development, with its data in memory. In a published application, the resource is left out.</summary>
+    /// <summary>
+    /// Runs a single ActorQuorum node for local development, with its data in memory. The resource is excluded when the application is
+    /// published.
+    /// </summary>
     /// <param name="builder">The app host's builder.</param>
     /// <param name="name">The name of the resource, and of its connection string.</param>
     /// <param name="port">The port for clients, or null for any free one.</param>
-    /// <param name="command">The path of <c>aq</c>, if it is not on the <c>PATH</c>.</param>
+    /// <param name="command">The path of the <c>aq</c> executable, if it is not on the <c>PATH</c>.</param>
     /// <returns>The builder of the resource. It is healthy once the node serves clients.</returns>
     public static IResourceBuilder<ActorQuorumResource> AddActorQuorum(
         this IDistributedApplicationBuilder builder, [ResourceName] string name, int? port = null, string command = "aq")

@@ -1,6 +1,8 @@
 namespace Aspire.Hosting.ApplicationModel;
 
-/// <summary>A cluster of one node, which runs as a process of <c>aq</c>.</summary>
+/// <summary>
+/// The Aspire resource for a single-node ActorQuorum cluster, which runs as an <c>aq run</c> process. Create it with <c>AddActorQuorum</c>.
+/// </summary>
 public sealed class ActorQuorumResource : ExecutableResource, IResourceWithConnectionString
 {
     internal const string ClientEndpointName = "client";
