@@ -13,7 +13,10 @@ using ActorQuorum.Configuration;
 
 namespace ActorQuorum.Cli;
 
-/// <summary>Parses the arguments and runs the command. Errors are reported as one line on standard error and an exit code.</summary>
+/// <summary>
+/// The top level of the <c>aq</c> command-line tool: it lists all commands, parses the arguments and runs the selected command. Errors are
+/// reported as one line on standard error and an exit code.
+/// </summary>
 internal static class CommandLine
 {
     /// <summary>All commands, in the groups and the order in which the help and the reference list them.</summary>
@@ -108,8 +111,8 @@ internal static class CommandLine
             return ExitCode.Usage;
         }
 
-        // Values can begin with @. By default, the parser would treat them as names of response files.
-        // etcd's flags can have one dash, so -heartbeat-interval is not -h with a value.
+        // Response files are disabled, because values can begin with @. Bundling is disabled for the etcd command, whose flags can have one
+        // dash, so that -heartbeat-interval is not read as -h with a value.
         var syntax = new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = args is not [EtcdCommand.Name, ..] };
         var parsed = Build(args.FirstOrDefault()).Parse(args.Length == 0 ? ["--help"] : args, syntax);
 

@@ -3,6 +3,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Locks;
 using ActorQuorum.Cli.Nodes;
 
+// The entry point of the aq tool. It runs as the supervisor of a child command, as a Windows service, or as an ordinary command.
 RedirectedText.UseUtf8();
 return args switch
 {

@@ -22,7 +22,10 @@ internal enum FrameKind
     Continuation = 9,
 }
 
-/// <summary>Collects frames to send them with one write. The buffer is reused.</summary>
+/// <summary>
+/// A reusable buffer in which the benchmark's minimal HTTP/2 client collects outgoing frames, so that it can send many frames with one
+/// socket write.
+/// </summary>
 internal sealed class FrameBuffer
 {
     public const int HeaderBytes = 9;

@@ -3,8 +3,8 @@ using System.Text;
 namespace ActorQuorum.Cli.Bench;
 
 /// <summary>
-/// Reads the gRPC status from the header fields of a response. The connection disables the dynamic table (RFC 7541 §4.2), so each
-/// field can be decoded on its own.
+/// A minimal HPACK decoder with which the benchmark's HTTP/2 client reads the gRPC status of a response. The connection disables the
+/// dynamic table (RFC 7541 §4.2), so each header field can be decoded on its own.
 /// </summary>
 internal static class GrpcStatusReader
 {
@@ -26,6 +26,8 @@ internal static class GrpcStatusReader
         while (!block.IsEmpty)
         {
             var first = block[0];
+
+            // The first bits select an indexed field (1), a table size update (001) or a literal field (RFC 7541 §6).
             if (first >= 0x80)
             {
                 if (!TryReadNumber(ref block, 7, out _)) return Malformed;

@@ -3,8 +3,8 @@ using HdrHistogram;
 namespace ActorQuorum.Cli.Bench;
 
 /// <summary>
-/// Counts latencies. The percentiles are accurate to one percent, and the mean and the maximum are exact. Only one thread may record.
-/// Other threads may read concurrently, but can see slightly stale values.
+/// The latency histogram of <c>aq bench</c>, built on HdrHistogram. Percentiles are accurate to one percent, and the mean and the maximum
+/// are exact. Only one thread may record. Other threads may read concurrently, but can see slightly stale values.
 /// </summary>
 internal sealed class LatencyHistogram
 {

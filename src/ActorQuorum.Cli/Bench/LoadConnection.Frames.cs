@@ -3,6 +3,8 @@ using System.Globalization;
 
 namespace ActorQuorum.Cli.Bench;
 
+// The receiving side of the benchmark's HTTP/2 connection: parses the server's frames (RFC 9113), completes requests, acknowledges settings
+// and pings, and tracks the flow-control windows.
 internal sealed partial class LoadConnection
 {
     private const byte Padded = 0x8;
@@ -74,6 +76,7 @@ internal sealed partial class LoadConnection
     {
         for (; settings.Length >= 6; settings = settings[6..])
         {
+            // Only setting 4, SETTINGS_INITIAL_WINDOW_SIZE, matters to this client.
             if (BinaryPrimitives.ReadUInt16BigEndian(settings) != 4) continue;
             var window = BinaryPrimitives.ReadInt32BigEndian(settings[2..]);
             foreach (var index in _callerByStream.Values) _callers[index].Window += window - _streamWindow;

@@ -6,8 +6,8 @@ using System.Net.Sockets;
 namespace ActorQuorum.Cli.Bench;
 
 /// <summary>
-/// An HTTP/2 connection shared by several callers, each with one request in flight. A single loop reads the responses and sends the
-/// next batch of requests in one write.
+/// A minimal HTTP/2 client connection with which <c>aq bench</c> generates gRPC load. Several simulated callers share the connection, each
+/// with one request in flight (a closed loop). A single loop reads the responses and sends the next batch of requests in one write.
 /// </summary>
 /// <remarks>
 /// The frames are written by hand because the benchmark competes with the nodes for CPU time. With Grpc.Net.Client, `aq bench put
@@ -30,9 +30,11 @@ internal sealed partial class LoadConnection
     private readonly LoadTarget[] _targets;
     private readonly Caller[] _callers;
 
-    /// <summary>It has no seed, because a run that repeats the keys of the last one would find them in the cache.</summary>
+    /// <summary>Unseeded, because a run that used the same keys as the previous run would find them in the server's cache.</summary>
     private readonly Random _random = new();
     private readonly Dictionary<int, int> _callerByStream = [];
+
+    /// <summary>The indexes of the callers whose messages are waiting for a larger flow-control window.</summary>
     private readonly List<int> _unsent = [];
     private readonly FrameBuffer _output = new();
     private readonly byte[] _input = new byte[ReceiveBytes];
@@ -241,6 +243,7 @@ internal sealed partial class LoadConnection
         StartNext(index, load);
     }
 
+    /// <summary>The request that one simulated caller has in flight.</summary>
     private struct Caller
     {
         public int Stream;

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Cli.Bench;
 
-/// <summary>The measurements of one connection, or the totals of all connections.</summary>
+/// <summary>The latencies and error counts that <c>aq bench</c> measures on one connection, or their totals over all connections.</summary>
 internal sealed class LoadCounts
 {
     private const int MaxReasons = 20;
@@ -17,6 +17,7 @@ internal sealed class LoadCounts
     /// <summary>The number of requests that were still in flight when the run ended.</summary>
     public long Unanswered { get; set; }
 
+    /// <summary>The error messages with their counts, most frequent first.</summary>
     public IReadOnlyList<KeyValuePair<string, long>> Reasons
     {
         get

@@ -3,6 +3,7 @@ using ActorQuorum.Client.Transport;
 
 namespace ActorQuorum.Cli.Bench;
 
+/// <summary>The parameters of one <c>aq bench</c> run, taken from the command line and executed by <see cref="LoadRun"/>.</summary>
 internal sealed record LoadPlan
 {
     public required string Kind { get; init; }
@@ -27,6 +28,7 @@ internal sealed record LoadPlan
 
     public required int Keys { get; init; }
 
+    /// <summary>The fraction of requests that are gets, from 0 to 1. The rest are puts.</summary>
     public required double ReadShare { get; init; }
 
     public required bool IsSerializable { get; init; }

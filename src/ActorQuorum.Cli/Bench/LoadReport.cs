@@ -6,6 +6,9 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Bench;
 
+/// <summary>
+/// Prints the throughput, latency percentiles and errors of an <c>aq bench</c> run as a table, as plain lines or as JSON.
+/// </summary>
 internal static class LoadReport
 {
     private static readonly (string Name, double Share)[] Percentiles = [("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("p99.9", 0.999)];

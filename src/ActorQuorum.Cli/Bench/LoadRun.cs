@@ -3,7 +3,9 @@ using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Bench;
 
-/// <summary>Runs a benchmark: writes the keys, warms up, and measures.</summary>
+/// <summary>
+/// Executes one <c>aq bench</c> run in three phases: writes the keys that the workload will read (if any), warms up, and measures.
+/// </summary>
 internal sealed class LoadRun
 {
     // How long to wait for outstanding responses after the measurement.
@@ -119,4 +121,5 @@ internal sealed class LoadRun
     }
 }
 
+/// <summary>The measurements of a completed benchmark run.</summary>
 internal sealed record LoadResult(LoadPlan Plan, LoadCounts Counts, TimeSpan Elapsed, int OpenConnections);

@@ -5,7 +5,7 @@ using ActorQuorum.Client.Transport;
 
 namespace ActorQuorum.Cli.Bench;
 
-/// <summary>An endpoint with its encoded requests.</summary>
+/// <summary>An endpoint that <c>aq bench</c> sends load to, with the put and get requests encoded for it in advance.</summary>
 internal sealed class LoadTarget
 {
     private readonly RequestTemplate _put;

@@ -8,8 +8,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Cli.Bench;
 
 /// <summary>
-/// A pre-encoded HTTP/2 header block and gRPC message. All requests reuse these bytes and differ only in the key, which ends with a
-/// fixed-width decimal number.
+/// A pre-encoded HTTP/2 header block and gRPC message, which saves <c>aq bench</c> the CPU time of serializing each request. All requests
+/// reuse these bytes and differ only in the key, which ends with a fixed-width decimal number.
 /// </summary>
 internal sealed class RequestTemplate
 {

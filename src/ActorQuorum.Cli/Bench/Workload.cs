@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 
 namespace ActorQuorum.Cli.Bench;
 
+/// <summary>The type of a benchmark request.</summary>
 internal enum LoadKind
 {
     Put = 0,
@@ -9,7 +10,10 @@ internal enum LoadKind
     Get = 1,
 }
 
-/// <summary>Chooses the requests to send. All connections share it.</summary>
+/// <summary>
+/// Chooses the type and key of each request that <c>aq bench</c> sends. One instance is shared by all connections, so it must be
+/// thread-safe.
+/// </summary>
 internal abstract class Workload
 {
     private volatile bool _isFinished;

@@ -9,6 +9,7 @@ internal sealed record CertificatePaths(string Folder)
 {
     public const string AuthorityName = "ca";
 
+    /// <summary>The path of the CA certificate.</summary>
     public string Authority => GetCertificatePath(AuthorityName);
 
     /// <summary>The TLS settings as HOCON. The node name is a substitution, so all nodes can share the same text.</summary>

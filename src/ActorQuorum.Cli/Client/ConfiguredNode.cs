@@ -7,7 +7,10 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <summary>How to call the node that a configuration describes, or all members if it names no node.</summary>
+/// <summary>
+/// The client endpoints and TLS settings that follow from a node's configuration, so that a command can connect with the same configuration
+/// files as the node. If the configuration has no <c>node.name</c>, the endpoints are those of all members.
+/// </summary>
 internal sealed record ConfiguredNode(string[] Endpoints, NodeOptions Options)
 {
     /// <exception cref="ConfigurationException">A source is invalid.</exception>
@@ -31,12 +34,13 @@ internal sealed record ConfiguredNode(string[] Endpoints, NodeOptions Options)
         var advertised = options.Members.FirstOrDefault(member => member.Name == options.Name)?.ClientAddress
             ?? throw new CommandFailedException(ExitCode.Usage, "a node that uses the broadcast election does not serve clients.");
 
-        // The advertised address may work only from outside, behind NAT. A certificate is valid only for that address, though.
+        // Prefer the listen address, because behind NAT the advertised address may be reachable only from outside. With TLS, the advertised
+        // address is required, because the certificate is valid only for that address.
         var address = options.Server.Tls is null && options.Server.ListenAddresses is [var listen, ..] ? listen : advertised;
         return GetScheme(options) + WithoutWildcard(address);
     }
 
-    /// <summary>Returns TLS with the node's own certificates, or null if the node serves plaintext.</summary>
+    /// <summary>Returns client TLS settings that use the node's own certificates, or null if the node serves plaintext.</summary>
     /// <exception cref="CommandFailedException">A file cannot be used.</exception>
     public TlsClient? LoadTls()
     {

@@ -16,8 +16,8 @@ internal static class EndpointList
 
     public static string[] Parse(ArgumentResult result) => Parse("--endpoints", result.Tokens[0].Value, result.AddError);
 
-    /// <summary>Returns the endpoints in the first variable that is set, or null.</summary>
-    /// <exception cref="CommandFailedException">The variable has an invalid address.</exception>
+    /// <summary>Returns the endpoints in the first of these environment variables that is set, or null.</summary>
+    /// <exception cref="CommandFailedException">The environment variable has an invalid address.</exception>
     public static string[]? FromEnvironment()
     {
         foreach (var variable in Variables)

@@ -6,7 +6,10 @@ using ActorQuorum.Server.Solo.Wire;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <summary>The gRPC clients for the services of a node.</summary>
+/// <summary>
+/// Extension properties that create the generated gRPC client of each service on an <see cref="Endpoint"/>, as in
+/// <c>node.KV.TxnAsync(...)</c>.
+/// </summary>
 internal static class EndpointServices
 {
     extension(Endpoint node)

@@ -9,15 +9,21 @@ using Grpc.Core;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <content>Long-running calls, which fail over to another node.</content>
+// The long-running calls of the command line's etcd client: streams and watches, which resume on another node after a failure, and calls
+// that wait for a node to start listening.
 internal sealed partial class EtcdClient
 {
-    /// <summary>An attempt with less time would fail by its deadline, and hide the cause.</summary>
+    /// <summary>
+    /// The least time that must remain for another attempt. A shorter attempt would fail with a timeout, which would hide the real error.
+    /// </summary>
     private static readonly TimeSpan s_minAttempt = TimeSpan.FromMilliseconds(200);
 
     private volatile bool _hasReachedNode;
 
-    /// <summary>Whether calls to a single endpoint are repeated while no endpoint listens. Otherwise they report that at once.</summary>
+    /// <summary>
+    /// Whether calls to a specific endpoint are retried for as long as no endpoint has accepted a connection. If false, a connection
+    /// failure is reported immediately.
+    /// </summary>
     public bool WaitsForListener { get; init; }
 
     /// <summary>The clock for the timeout of <see cref="FollowAsync"/>.</summary>
@@ -45,7 +51,8 @@ internal sealed partial class EtcdClient
             }
             catch (CallFailedException e) when (e.MayHaveEffect && Time.GetElapsedTime(startedAt) > timeout)
             {
-                // The stream was quiet, but open. A rejected call does not count, because a node without a leader can hold it first.
+                // A stream that stayed open for longer than the timeout counts as progress even without messages. A rejected call does not
+                // count, because a node without a leader can delay a call before it rejects the call.
                 attempt.OnProgress();
                 throw;
             }
@@ -58,6 +65,7 @@ internal sealed partial class EtcdClient
             new(request.Key.Memory, request.RangeEnd.Memory), request.StartRevision, WatchKind.Ordinary,
             request.PrevKv ? WatchDetails.PreviousValues : WatchDetails.None, cancellationToken);
 
+    /// <summary>Calls one specific endpoint, without failover. See <see cref="WaitsForListener"/> for retries.</summary>
     private async Task<T> AskAsync<T>(Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start)
     {
         var pauses = Backoff.Quick();

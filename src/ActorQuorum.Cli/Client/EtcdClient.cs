@@ -12,13 +12,14 @@ using Grpc.Core;
 namespace ActorQuorum.Cli.Client;
 
 /// <summary>
-/// An etcd v3 client that tries the endpoints in order.
+/// The etcd v3 client that <c>aq</c> commands use to call a cluster. It fails over between the endpoints in order, and translates a failed
+/// call into a <see cref="CommandFailedException"/> with an exit code and advice.
 /// </summary>
 /// <param name="addresses">The endpoints in the order in which they are tried.</param>
 /// <param name="timeout">The total time allowed for all calls, measured from construction.</param>
 /// <param name="login">The user for all calls, or null.</param>
 /// <param name="tls">TLS for all endpoints, or null.</param>
-/// <param name="home">Keeps the clients of one command with the same cluster, or is null.</param>
+/// <param name="home">Shared by the clients of one command, so that they all stay with the same cluster ID; or null.</param>
 internal sealed partial class EtcdClient(
     IReadOnlyList<string> addresses, TimeSpan timeout, Login? login = null, TlsClient? tls = null, HomeCluster? home = null) : IDisposable
 {
@@ -34,7 +35,7 @@ internal sealed partial class EtcdClient(
 
     private TimeSpan Remaining => timeout - _elapsed.Elapsed is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
 
-    // A put and a get avoid the generated client, because it would load the server's assembly.
+    // Put and get bypass the generated gRPC client, because using it would load the server's assembly.
     public Task<PutResponse> PutAsync(PutRequest request) =>
         CallAsync((node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Put, null, options, request), isWrite: true);
 
@@ -113,13 +114,19 @@ internal sealed partial class EtcdClient(
 
     public void Dispose() => _session.Dispose();
 
-    /// <summary>Tries the endpoints in order until one responds. A write is retried in a write session.</summary>
+    /// <summary>
+    /// Tries the endpoints in order until one responds. A write is retried within a write session, which numbers the writes so that the
+    /// cluster can discard duplicates.
+    /// </summary>
     /// <exception cref="CommandFailedException">No endpoint responded, or the response was an error.</exception>
     public Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite) =>
         TranslateAsync(_session.Runner.CallAsync(
             start, isWrite ? CallRules.Write(Remaining, Supervision.Moves) : CallRules.Read(Remaining, Supervision.Moves)));
 
-    /// <summary>Sessions do not cover membership changes, so one is retried only if it is known to have had no effect.</summary>
+    /// <summary>
+    /// Sends a membership change. Write sessions do not deduplicate these changes, so a change is retried only if it is known to have had
+    /// no effect.
+    /// </summary>
     private Task<T> ChangeMembersAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start) =>
         TranslateAsync(_session.Runner.CallAsync(start, CallRules.WriteOnce(Deadline.After(Remaining))));
 
@@ -135,7 +142,9 @@ internal sealed partial class EtcdClient(
         }
     }
 
-    /// <summary>Returns the store API. Its timeout applies to each call separately.</summary>
+    /// <summary>
+    /// Returns the high-level store API over this client's connections. The timeout applies to each of its calls separately.
+    /// </summary>
     public QuorumStore Store() => new(new ClientGateway(_session, timeout));
 
     public static CommandFailedException ToCommandFailure(CallFailedException e) => e.Failure switch

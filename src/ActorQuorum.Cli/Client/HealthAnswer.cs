@@ -6,21 +6,27 @@ using Grpc.Health.V1;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <summary>A node's answer to gRPC's health check, which needs no login.</summary>
+/// <summary>
+/// The result of a standard gRPC health check of one node, including the details that ActorQuorum adds in the trailers. <c>aq health</c>
+/// and <c>aq doctor</c> use it. The check needs no login.
+/// </summary>
 /// <param name="Failure">Why the check has failed, or null.</param>
 internal sealed record HealthAnswer(string? Failure)
 {
-    /// <summary>The problems that the node knows of, each with its remedy. They need not fail the check.</summary>
+    /// <summary>The problems that the node reports to its operator, each with its remedy. The check can succeed despite them.</summary>
     public IReadOnlyList<string> Problems { get; private init; } = [];
 
-    /// <summary>Why the cluster refuses writes, or null.</summary>
+    /// <summary>Why the cluster rejects writes, or null if it accepts them.</summary>
     public string? Refusal { get; private init; }
 
     public bool IsUnsupported { get; private init; }
 
+    /// <summary>
+    /// Checks liveness if <paramref name="isLive"/> is true, and otherwise readiness. A failed call is returned as a <see cref="Failure"/>.
+    /// </summary>
     public static async Task<HealthAnswer> AskAsync(Endpoint endpoint, bool isLive, TimeSpan timeout)
     {
-        // The empty name means readiness, and etcd knows it too.
+        // The empty service name checks readiness, and etcd supports it too.
         var request = new HealthCheckRequest { Service = isLive ? HealthService.Liveness : "" };
         try
         {

@@ -2,7 +2,9 @@ using ActorQuorum.Client.Calls;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <summary>Reads the user from <c>--user</c> or the environment.</summary>
+/// <summary>
+/// Creates a <see cref="Login"/> (a user name and password) from <c>--user</c> or from the <c>AQ_USER</c> environment variable.
+/// </summary>
 internal static class LoginOption
 {
     extension(Login)

@@ -4,7 +4,7 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Client;
 
-/// <summary>A watch that resumes on another node, without missing a revision, if its node fails.</summary>
+/// <summary>The watch behind <c>aq watch</c>. If its node fails, it resumes on another node without missing a revision.</summary>
 /// <param name="connect">Connects to the cluster.</param>
 /// <param name="timeout">How long to look for another node.</param>
 internal sealed class WatchSession(Func<EtcdClient> connect, TimeSpan timeout) : IDisposable
@@ -13,7 +13,7 @@ internal sealed class WatchSession(Func<EtcdClient> connect, TimeSpan timeout) :
 
     /// <summary>Prints changes until the watch is cancelled.</summary>
     /// <exception cref="CommandFailedException">
-    /// The watch was refused, its next revision was compacted, or no other node could resume it.
+    /// The watch was rejected, its next revision was compacted, or no other node could resume it.
     /// </exception>
     public async Task<int> RunAsync(WatchCreateRequest request, Action<WatchResponse> print, CancellationToken cancellationToken)
     {

@@ -3,7 +3,10 @@ using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Clusters;
 
-/// <summary>One node of a local cluster, in its own process. The child process exits when this process does.</summary>
+/// <summary>
+/// A child process that runs one node of <c>aq cluster</c>. Its output is relayed to the cluster's merged log, and it exits when the parent
+/// process does.
+/// </summary>
 internal sealed class ChildNode
 {
     /// <summary>A hidden option that <c>cluster</c> passes to its child processes, so that they exit when it does.</summary>

@@ -6,8 +6,8 @@ using ActorQuorum.Cli.Invocation;
 namespace ActorQuorum.Cli.Clusters;
 
 /// <summary>
-/// Sends requests from other commands to a running <c>aq cluster</c>. Each request is one line on a named pipe that only the same
-/// user can open. The response is an empty line on success, or an error message.
+/// The control channel through which <c>aq cluster kill</c> and <c>aq cluster start</c> reach a running <c>aq cluster</c>. Each request is
+/// one line on a named pipe that only the same user can open. The response is an empty line on success, or an error message.
 /// </summary>
 internal static class ClusterControl
 {
@@ -37,7 +37,7 @@ internal static class ClusterControl
     }
 
     /// <summary>Sends a request, and waits until it is done.</summary>
-    /// <exception cref="CommandFailedException">No cluster is running in this directory, or it refused the request.</exception>
+    /// <exception cref="CommandFailedException">No cluster is running in this directory, or it rejected the request.</exception>
     public static async Task SendAsync(string directory, string request)
     {
         await using var pipe = new NamedPipeClientStream(

@@ -2,7 +2,9 @@ using ActorQuorum.Cli.Logging;
 
 namespace ActorQuorum.Cli.Clusters;
 
-/// <summary>Merges the logs of a local cluster. Each line has the name and colour of its node.</summary>
+/// <summary>
+/// Writes the output of all node processes of <c>aq cluster</c> to one console, and labels each line with the name and colour of its node.
+/// </summary>
 internal sealed class MergedLog
 {
     /// <summary>Shown instead of a node name on messages from the <c>cluster</c> command itself.</summary>

@@ -9,10 +9,13 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Cli.Clusters;
 
-/// <summary>Runs all nodes of a cluster on this machine, each in its own process, and merges their logs.</summary>
+/// <summary>
+/// Implements <c>aq cluster</c>: runs all nodes of a cluster on this machine, each in its own process, and merges their logs. It also kills
+/// or restarts single nodes on request, for trying out failover.
+/// </summary>
 internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, ClusterFiles files, bool debug)
 {
-    // How long to wait for a node to exit before killing it. The steps of its stop may take 20 s.
+    // How long to wait for a node to exit before killing it. A graceful shutdown can take 20 seconds.
     public static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan ConnectPause = TimeSpan.FromMilliseconds(100);
@@ -55,7 +58,10 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
         return ExitCode.Ok;
     }
 
-    /// <summary>Waits until all nodes accept connections and have replayed their logs. The service manager limits this time.</summary>
+    /// <summary>
+    /// Reports readiness to the service manager (such as systemd) when all nodes accept connections and have replayed their logs. The wait
+    /// has no timeout, because the service manager enforces its own.
+    /// </summary>
     private async Task ReportReadyAsync(ServiceManager service, CancellationToken cancellationToken)
     {
         foreach (var member in members)

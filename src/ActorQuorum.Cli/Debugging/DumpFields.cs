@@ -4,7 +4,9 @@ using ActorQuorum.Server.Debug.Wire;
 
 namespace ActorQuorum.Cli.Debugging;
 
-/// <summary>Converts a debug dump to name-value pairs for the table and plain-text formats.</summary>
+/// <summary>
+/// Converts a node's internal state, as fetched by <c>aq debug</c>, to name-value pairs for the table and plain-text formats.
+/// </summary>
 internal static class DumpFields
 {
     private const string PeerPrefix = "to ";

@@ -6,7 +6,9 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Debugging;
 
-/// <summary>Prints dumps: as a table, as one line per field, or as one JSON object per node.</summary>
+/// <summary>
+/// Prints the internal state of nodes for <c>aq debug</c>: as tables, as one line per field, or as one JSON object per node.
+/// </summary>
 internal static class DumpOutput
 {
     public static void Print(MemberDump[] dumps, OutputFormat format)

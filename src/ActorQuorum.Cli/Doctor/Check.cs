@@ -1,5 +1,6 @@
 namespace ActorQuorum.Cli.Doctor;
 
+/// <summary>A problem that <c>aq doctor</c> has found, with advice on how to fix it.</summary>
 internal sealed record Finding(string Problem, string Advice);
 
 /// <summary>The result of one check of <c>aq doctor</c>.</summary>
@@ -7,7 +8,9 @@ internal sealed class Check(string name)
 {
     public string Name => name;
 
-    /// <summary>The name of another cluster of a journal, or null for the cluster that was asked.</summary>
+    /// <summary>
+    /// The name of the checked cluster if it is another shard of a journal, or null for the cluster at the command's endpoints.
+    /// </summary>
     public string? Cluster { get; set; }
 
     public string Title => Cluster is null ? name : $"{Cluster}/{name}";

@@ -6,12 +6,13 @@ using ActorQuorum.Tls;
 namespace ActorQuorum.Cli.Doctor;
 
 /// <summary>
-/// Sorts the members' problems under headings, beside their measurements. It adds only what no member can know: who does not answer this
-/// command, and when the command's own certificate ends.
+/// Builds the checks that <c>aq doctor</c> prints for one cluster. The members diagnose their own problems, so this class mostly groups the
+/// reported problems by topic, next to the related measurements. It adds what only the command can observe, such as members that do not
+/// respond and the expiry of its own client certificate.
 /// </summary>
 /// <param name="members">All members.</param>
 /// <param name="now">This machine's time.</param>
-/// <param name="ownCertificateEnd">When the certificate of the command expires, if it has one.</param>
+/// <param name="ownCertificateEnd">When the command's client certificate expires, or null if it has none.</param>
 internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateTimeOffset now, Expiry? ownCertificateEnd)
 {
     private readonly ExaminedMember[] _answering = [.. members.Where(member => member.Status is not null)];
@@ -120,7 +121,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         return TakeProblems(check, ProblemKind.CannotCatchUp, ProblemKind.FollowersBehind, ProblemKind.ApplyingBehind);
     }
 
-    /// <summary>It is skipped if no member takes automatic backups.</summary>
+    /// <summary>Reports the age of each member's latest automatic backup.</summary>
     private Check CheckBackups()
     {
         var check = new Check("backups");
@@ -130,7 +131,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         return TakeProblems(check, ProblemKind.BackupOverdue, ProblemKind.BackupsEnded, ProblemKind.BackupsOfOtherData);
     }
 
-    /// <summary>Runs last, and reports the problems that no other check has taken.</summary>
+    /// <summary>Reports the problems that no other check has claimed, so it must run last.</summary>
     private Check CheckOtherProblems()
     {
         var check = CheckEach("other problems", (_, _, _) => { });
@@ -152,6 +153,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         return TakeProblems(check, kinds);
     }
 
+    /// <summary>Moves the reported problems of the given kinds into a check, so that each problem is printed once.</summary>
     private Check TakeProblems(Check check, params ProblemKind[] kinds)
     {
         foreach (var problem in _problems.Where(problem => kinds.Any(kind => kind.ToName() == problem.Kind)).ToList())

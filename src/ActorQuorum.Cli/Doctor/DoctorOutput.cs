@@ -4,6 +4,9 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Doctor;
 
+/// <summary>
+/// Prints the results of <c>aq doctor</c>: one row per check, followed by each problem with its advice; or the same as JSON.
+/// </summary>
 internal static class DoctorOutput
 {
     public static void Print(IReadOnlyList<Check> checks, OutputFormat format)

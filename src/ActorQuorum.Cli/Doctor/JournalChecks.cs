@@ -8,10 +8,13 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Doctor;
 
-/// <summary>Checks projections, the journals that this cluster shares with others, and the members of those others.</summary>
-/// <param name="etcd">This cluster.</param>
-/// <param name="named">The other clusters that the operator has named.</param>
-/// <param name="timeout">The limit for each call.</param>
+/// <summary>
+/// The checks of <c>aq doctor</c> for the Akka.Persistence journals in a cluster. It checks the projections of each journal. If a journal
+/// is sharded over several clusters, it also checks the map of those clusters and examines the members of each.
+/// </summary>
+/// <param name="etcd">The client for the cluster at the command's endpoints.</param>
+/// <param name="named">The endpoints of other clusters that were given on the command line.</param>
+/// <param name="timeout">The timeout of each call.</param>
 /// <param name="judge">Runs the checks of one cluster.</param>
 internal sealed class JournalChecks(
     EtcdClient etcd, NamedClusters named, TimeSpan timeout, Func<EtcdClient, ExaminedMember[], IReadOnlyList<Check>> judge)
@@ -20,7 +23,7 @@ internal sealed class JournalChecks(
 
     private readonly HashSet<string> _examinedEndpoints = [];
 
-    /// <summary>Returns nothing if no journal has projections or several clusters.</summary>
+    /// <summary>Runs the checks. The list is empty if no journal has projections or several clusters.</summary>
     public async Task<List<Check>> RunAsync()
     {
         List<Check> checks = [];
@@ -34,7 +37,7 @@ internal sealed class JournalChecks(
             }
             catch (Exception e) when (e is QuorumException or StaleRouteException)
             {
-                // The user may not read this journal, or the quorum is lost. The other checks report that.
+                // The user lacks permission to read this journal, or the quorum is lost, which the other checks report.
             }
             catch (InvalidDataException damage)
             {
@@ -90,7 +93,7 @@ internal sealed class JournalChecks(
             var members = await new MemberExaminer(client, timeout).ExamineAllAsync();
             List<Check> checks = [.. cluster.Name == connection.EntryName ? [] : judge(client, members)];
 
-            // Programs have their own endpoints for the first cluster.
+            // Applications find the first cluster through their own settings, and only the others through the endpoints in the map.
             var isFoundByMap = cluster.Name != JournalMap.FirstName && members.Length > 1;
             if (isFoundByMap && cluster.Endpoints is [var only] && Array.Exists(members, member => member.Address == only))
             {

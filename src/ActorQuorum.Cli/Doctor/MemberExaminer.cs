@@ -7,9 +7,16 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Cli.Doctor;
 
-/// <summary>Finds the members of a cluster from its endpoints, and asks each of them. It changes nothing.</summary>
+/// <summary>Collects the diagnostics for <c>aq doctor</c>, without changing anything.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Request the status of each given endpoint.</item>
+/// <item>Fetch the member list from one of them, and contact the remaining members.</item>
+/// <item>Request detailed measurements and readiness from every member, and estimate its clock offset from the round trip.</item>
+/// </list>
+/// </remarks>
 /// <param name="etcd">The endpoints and the credentials.</param>
-/// <param name="timeout">The limit for each call.</param>
+/// <param name="timeout">The timeout of each call.</param>
 internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
 {
     /// <exception cref="CommandFailedException">The cluster needs a login.</exception>
@@ -41,7 +48,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
 
     private async Task<MemberListResponse?> ListMembersAsync(Contact[] given)
     {
-        // A member without a leader may have an old list.
+        // Try members that know a leader first, because the others may have a stale member list.
         foreach (var contact in given.Where(contact => contact.Status is not null).OrderBy(contact => contact.Status!.Leader == 0))
         {
             try
@@ -50,14 +57,17 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
             }
             catch (CallFailedException)
             {
-                // Another endpoint may answer. Otherwise, only the endpoints are checked.
+                // Try the next endpoint. If none responds, only the given endpoints are checked.
             }
         }
 
         return null;
     }
 
-    /// <summary>Prefers the given endpoints, because a member's own address may not be reachable from here.</summary>
+    /// <summary>
+    /// Contacts every listed member. A given endpoint is preferred to the member's advertised address, which may not be reachable from this
+    /// machine.
+    /// </summary>
     private async Task<Contact[]> ContactMembersAsync(MemberListResponse list, Contact[] given, List<Endpoint> opened)
     {
         var members = await Task.WhenAll(list.Members.OrderBy(member => member.Name, StringComparer.Ordinal).Select(FindAsync));
@@ -92,7 +102,10 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
         }
     }
 
-    /// <summary>The first contact has connected and logged in, so the round trip of this call is short.</summary>
+    /// <summary>
+    /// Requests a member's measurements. The connection and login already exist, so the round trip is short enough to estimate the clock
+    /// offset.
+    /// </summary>
     private async Task<ExaminedMember> ExamineAsync(Contact contact, ulong commitIndex)
     {
         var member = new ExaminedMember(contact.Name, contact.Endpoint?.Address) { Failure = contact.Failure };

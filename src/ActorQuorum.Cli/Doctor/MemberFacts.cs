@@ -4,7 +4,10 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Doctor;
 
-/// <summary>The measurements of one member that <c>aq doctor</c> shows beside the problems.</summary>
+/// <summary>
+/// Formats the measurements of one member, such as its flush latency and free disk space, and adds them to the matching <see cref="Check"/>
+/// of <c>aq doctor</c>.
+/// </summary>
 internal static class MemberFacts
 {
     public static void AddConnections(Check check, ExaminedMember member, Examination examination) =>

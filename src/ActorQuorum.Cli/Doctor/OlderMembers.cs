@@ -7,13 +7,17 @@ using ActorQuorum.Tls;
 
 namespace ActorQuorum.Cli.Doctor;
 
-/// <summary>Completes the list of problems for etcd and for releases before 0.12.0, which report only the measurements.</summary>
+/// <summary>
+/// Diagnoses problems for <c>aq doctor</c> on behalf of members that do not diagnose their own: etcd servers, and ActorQuorum releases
+/// before 0.12.0. The problems are derived from the measurements in each member's status.
+/// </summary>
 internal static class OlderMembers
 {
     private const ulong MaxLagEntries = 5000;
 
     public static IEnumerable<NodeProblem> FindProblems(IReadOnlyList<ExaminedMember> answering, DateTimeOffset now)
     {
+        // The presence of the SpareVoters field identifies a member that reports its own problems.
         var older = answering.Where(member => !member.Status!.HasSpareVoters).ToList();
         if (older.Count == 0) return [];
         IEnumerable<NodeProblem?> found =
@@ -71,7 +75,9 @@ internal static class OlderMembers
             : null;
     }
 
-    /// <summary>Reports only a difference that the round trips cannot explain.</summary>
+    /// <summary>
+    /// Reports a clock difference only if it still exceeds the limit after subtracting the measurement error of both clocks.
+    /// </summary>
     private static NodeProblem? CompareClocks(IReadOnlyList<ExaminedMember> members)
     {
         var measured = members.Where(member => member.Examination is not null).ToList();

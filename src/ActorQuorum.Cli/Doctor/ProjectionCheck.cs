@@ -5,7 +5,10 @@ using ActorQuorum.Journals.Slicing;
 
 namespace ActorQuorum.Cli.Doctor;
 
-/// <summary>Finds the projections of a journal that fail, wait for an operator, or retain events although no replica runs them.</summary>
+/// <summary>
+/// The check of <c>aq doctor</c> for a journal's projections (event handlers that build read models). It finds projections that are
+/// failing, that wait for an operator, or that keep deleted events from being freed although no application process runs them.
+/// </summary>
 internal static class ProjectionCheck
 {
     /// <summary>Returns null if the journal has no projections.</summary>

@@ -9,7 +9,10 @@ using ActorQuorum.Joining;
 
 namespace ActorQuorum.Cli.EtcdFlags;
 
-/// <summary>What the start scripts of Bitnami's image expect from etcd, besides its flags.</summary>
+/// <summary>
+/// Lets <c>aq etcd</c> replace the etcd binary in Bitnami's container image, whose start scripts rely on extra environment variables and on
+/// certain phrases in etcd's log.
+/// </summary>
 internal static class BitnamiScripts
 {
     private const string WithoutUsers = "ALLOW_NONE_AUTHENTICATION";
@@ -17,14 +20,22 @@ internal static class BitnamiScripts
 
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Only the scripts set this variable, and not the image.</summary>
+    /// <summary>
+    /// Whether Bitnami's scripts started this process. They set <c>ETCD_DAEMON_USER</c>, which the image itself does not.
+    /// </summary>
     public static bool AreInUse(IReadOnlyDictionary<string, string> variables) => variables.ContainsKey("ETCD_DAEMON_USER");
 
-    /// <summary>The scripts add root themselves, so its password is no reason to refuse the start.</summary>
+    /// <summary>
+    /// Removes the root password from the environment variables. <c>aq etcd</c> would otherwise reject it, but the scripts use it to create
+    /// the root user themselves.
+    /// </summary>
     public static IEnumerable<KeyValuePair<string, string>> WithoutPassword(IReadOnlyDictionary<string, string> variables) =>
         variables.Where(variable => !(AreInUse(variables) && variable.Key is "ETCD_ROOT_PASSWORD" or "ETCD_ROOT_PASSWORD_FILE"));
 
-    /// <summary>A new pod adds itself through the other members, also if the operator has chosen a cluster without users.</summary>
+    /// <summary>
+    /// Translates Bitnami's own environment variables. In a cluster without authentication, remote administration is enabled because a new
+    /// pod adds itself by calling the other members.
+    /// </summary>
     public static IReadOnlyList<Setting> GetSettings(IReadOnlyDictionary<string, string> variables) =>
         IsOn(variables, Recovery) ? throw new Origin($"variable {Recovery}", 0).Error(
             "it is rejected: the start script would delete the data, and then fail to restore it. Turn it off, and restore with `aq`.")
@@ -32,8 +43,9 @@ internal static class BitnamiScripts
         : [];
 
     /// <summary>
-    /// Before each restart, the scripts run the node until it prints one of two phrases. They delete the data after the second one, so
-    /// only an answer from a quorum of the node's own cluster counts.
+    /// Prints whether this node is still a member, in etcd's words. Before each restart, the scripts run the node until it logs that it has
+    /// either connected to a peer or been removed. They delete the data in the second case, so only a response from a quorum of the node's
+    /// own cluster is trusted.
     /// </summary>
     public static async Task ReportMembershipAsync(NodeOptions options)
     {
@@ -53,7 +65,7 @@ internal static class BitnamiScripts
             }
             catch (CallFailedException)
             {
-                // The others have no quorum yet.
+                // The other members have no quorum yet, so retry.
             }
         }
     }

@@ -1,6 +1,9 @@
 namespace ActorQuorum.Cli.EtcdFlags;
 
-/// <summary>The defaults that etcd and etcdutl share. A restored directory starts only if both commands use the same ones.</summary>
+/// <summary>
+/// The default values of etcd's flags. <c>aq etcd</c> and <c>aq snapshot restore</c> must use the same ones, or a restored data directory
+/// would not start.
+/// </summary>
 internal static class EtcdDefaults
 {
     public const string Name = "default";

@@ -6,7 +6,10 @@ using YamlDotNet.Core.Events;
 
 namespace ActorQuorum.Cli.EtcdFlags;
 
-/// <summary>Reads etcd's YAML file. It reads events and builds no tree, so neither depth nor aliases can exhaust memory.</summary>
+/// <summary>
+/// Reads etcd's YAML configuration file (<c>--config-file</c>) into flag values for <c>aq etcd</c>. It uses the streaming parser instead of
+/// building a tree, so that deep nesting or aliases cannot exhaust memory.
+/// </summary>
 internal sealed class EtcdFile(string path, IParser parser, List<string> notices)
 {
     private const int MaxDepth = 16;
@@ -24,7 +27,7 @@ internal sealed class EtcdFile(string path, IParser parser, List<string> notices
     {
         try
         {
-            // The parser refuses the character that marks an invalid byte, even in a comment.
+            // SavedText marks invalid bytes with a character that the YAML parser rejects even in a comment, so replace that character.
             var text = SavedText.ReadAll(File.OpenRead(path), HoconLimits.FileSizeBytes).Replace(SavedText.Invalid, '\uFFFD');
             return new EtcdFile(path, new Parser(new StringReader(text)), notices).ReadDocument();
         }

@@ -5,17 +5,17 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Cli.EtcdFlags;
 
-/// <summary>One URL of a flag.</summary>
+/// <summary>One URL in the value of an etcd flag such as <c>--listen-client-urls</c>, as parsed by <c>aq etcd</c>.</summary>
 /// <param name="Address">host:port.</param>
 /// <param name="IsTls">Whether the scheme is https.</param>
-/// <param name="From">The flag.</param>
+/// <param name="From">The flag that the URL came from, for error messages.</param>
 internal sealed record EtcdUrl(string Address, bool IsTls, FlagValue From)
 {
     public string Host => HostAndPort.Parse(Address).UriHost;
 
     public int Port => HostAndPort.Parse(Address).Port;
 
-    /// <summary>As in Go, the wildcard of IPv4 includes IPv6.</summary>
+    /// <summary>The address to bind. As in Go, <c>0.0.0.0</c> also listens on IPv6.</summary>
     public string ListenAddress => Host == "0.0.0.0" && Socket.OSSupportsIPv6 ? $"[::]:{Port}" : Address;
 
     public bool IsLoopback => Host == "localhost" || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
@@ -32,7 +32,7 @@ internal sealed record EtcdUrl(string Address, bool IsTls, FlagValue From)
             : throw from.Error($"has \"{url}\", which is not an http or https URL with a port, such as http://10.0.0.1:2379.");
     }
 
-    /// <summary>Returns whether the URLs use TLS.</summary>
+    /// <summary>Returns whether the URLs use TLS, and throws if they mix http and https.</summary>
     public static bool RequireOneScheme(IReadOnlyList<EtcdUrl> urls, string side) =>
         urls.FirstOrDefault(url => url.IsTls != urls[0].IsTls) is { } other
             ? throw other.From.Refuse($"the URLs for {side} mix http and https, but TLS must be on for all of them or for none")

@@ -6,14 +6,17 @@ internal sealed record Flag(string Name, bool IsSwitch)
     /// <summary>Why the flag has no effect, or null.</summary>
     public string? IgnoredBecause { get; init; }
 
-    /// <summary>Why the flag is refused, and what to do; or null.</summary>
+    /// <summary>Why the flag is rejected and what to do instead, or null if it is accepted.</summary>
     public string? RefusedBecause { get; init; }
 
-    /// <summary>The values for which a refused flag is accepted, because they turn its feature off.</summary>
+    /// <summary>The values with which an otherwise rejected flag is accepted, because they turn its feature off.</summary>
     public IReadOnlyList<string> Harmless { get; init; } = [];
 }
 
-/// <summary>The flags of etcd 3.4 to 3.6. Names are without <c>experimental-</c>, which etcd drops as flags mature.</summary>
+/// <summary>
+/// All flags of etcd 3.4 to 3.6, each classified as used, ignored or rejected by <c>aq etcd</c>. Names omit the <c>experimental-</c>
+/// prefix, which etcd drops as a flag matures.
+/// </summary>
 internal static class FlagCatalog
 {
     private const string Experimental = "experimental-";
@@ -75,7 +78,7 @@ internal static class FlagCatalog
         .. Refused("self-signed certificates do not authenticate anyone. Create certificates with `aq certs`", "auto-tls? peer-auto-tls?"),
         .. Refused("a member uses one certificate for incoming and outgoing connections", "peer-client-cert-file peer-client-key-file"),
 
-        // Not etcd's own, but a popular image turns authentication on with it.
+        // These are not etcd flags, but Bitnami's image uses them to enable authentication.
         .. Refused("authentication would stay off. Run `aq user add root` and `aq auth enable` once", "root-password root-password-file"),
     ]).ToDictionary(flag => flag.Name);
 

@@ -4,7 +4,10 @@ using ActorQuorum.Configuration.Reading;
 
 namespace ActorQuorum.Cli.EtcdFlags;
 
-/// <summary>etcd's settings from its flags, its variables and its file, combined as etcd does.</summary>
+/// <summary>
+/// The etcd settings that were given to <c>aq etcd</c>. Command-line flags override <c>ETCD_*</c> environment variables and, as in etcd, a
+/// <c>--config-file</c> replaces both.
+/// </summary>
 internal sealed class FlagSet
 {
     private const string Prefix = "ETCD_";
@@ -12,7 +15,7 @@ internal sealed class FlagSet
     private readonly Dictionary<string, FlagValue> _values = [];
     private readonly List<string> _notices = [];
 
-    /// <exception cref="ConfigurationException">A flag is unknown, invalid or refused.</exception>
+    /// <exception cref="ConfigurationException">A flag is unknown, invalid or rejected.</exception>
     public FlagSet(IReadOnlyList<string> arguments, IEnumerable<KeyValuePair<string, string>> variables)
     {
         foreach (var value in ReadVariables(variables).ToArray().Concat(ReadArguments(arguments))) Add(value);
@@ -49,7 +52,9 @@ internal sealed class FlagSet
 
     public void Note(string message) => _notices.Add(message);
 
-    /// <summary>Go's syntax: one or two dashes, and the value after '=' or, except for a switch, in the next argument.</summary>
+    /// <summary>
+    /// Parses flags in Go's syntax: one or two dashes, and the value after '=' or, except for a Boolean switch, in the next argument.
+    /// </summary>
     private static IEnumerable<FlagValue> ReadArguments(IReadOnlyList<string> arguments)
     {
         for (var i = 0; i < arguments.Count; i++)

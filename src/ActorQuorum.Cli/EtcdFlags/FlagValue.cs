@@ -4,10 +4,13 @@ using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Cli.EtcdFlags;
 
-/// <summary>The value of a flag, and the flag, variable or line that gave it.</summary>
+/// <summary>
+/// The value of one etcd flag for <c>aq etcd</c>, with its origin (an argument, an environment variable or a line of the YAML file) for
+/// error messages.
+/// </summary>
 internal sealed record FlagValue(Flag Flag, string Text, Origin Origin)
 {
-    /// <summary>Reads a switch as Go and YAML do.</summary>
+    /// <summary>Parses the value as a Boolean, with the spellings of Go and YAML.</summary>
     public bool IsOn => Text.ToLowerInvariant() switch
     {
         "true" or "t" or "1" or "yes" or "on" => true,

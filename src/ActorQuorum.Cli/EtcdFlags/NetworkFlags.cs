@@ -2,7 +2,7 @@ using ActorQuorum.Configuration.Hocon;
 
 namespace ActorQuorum.Cli.EtcdFlags;
 
-/// <summary>Translates the flags for members, addresses and TLS.</summary>
+/// <summary>Translates etcd's flags for members, addresses and TLS into ActorQuorum settings, for <c>aq etcd</c>.</summary>
 internal sealed class NetworkFlags(Translation to)
 {
     private readonly FlagSet _flags = to.Flags;
@@ -28,8 +28,9 @@ internal sealed class NetworkFlags(Translation to)
         if (_flags["initial-cluster-state"] is { Text: not ("new" or "existing") } state)
             throw state.Error($"must be new or existing, but is \"{state.Text}\".");
 
-        // etcd asks the other members at their peer addresses, which here speak only Akka.Remote. Members on different hosts normally
-        // have the same client port. On one host, the client and peer ports are normally the same distance apart.
+        // To join, etcd contacts the other members at their peer addresses. Here those speak only Akka.Remote, so guess the client
+        // addresses: members on different hosts normally share the client port, and members on one host normally have the same offset
+        // between client and peer port.
         to.JoinAddresses =
         [
             .. from other in members
@@ -40,7 +41,7 @@ internal sealed class NetworkFlags(Translation to)
         ];
     }
 
-    /// <summary>Returns the advertised address.</summary>
+    /// <summary>Translates the flags for serving clients, and returns the advertised client address.</summary>
     private EtcdUrl TranslateClients()
     {
         EtcdUrl[] listen = [.. Urls("listen-client-urls", EtcdDefaults.ClientUrl), .. EtcdUrl.ReadAll(_flags["listen-client-http-urls"])];
@@ -86,7 +87,10 @@ internal sealed class NetworkFlags(Translation to)
         }
     }
 
-    /// <summary>By default, etcd accepts every host name and origin. On loopback, the node keeps its own stricter default.</summary>
+    /// <summary>
+    /// Translates <c>--host-whitelist</c> and <c>--cors</c>. Without them, every host name and origin is accepted as in etcd, unless the
+    /// node listens only on loopback addresses.
+    /// </summary>
     private void TranslateHosts(EtcdUrl[] listen, EtcdUrl[] advertised)
     {
         var limits = new[] { _flags["host-whitelist"], _flags["cors"] }.OfType<FlagValue>().Where(v => !v.Items.Contains("*")).ToArray();
@@ -141,7 +145,9 @@ internal sealed class NetworkFlags(Translation to)
 
     private static string[] ListRules(string side) => [$"{side}-crl-file", $"{side}-cert-allowed-cn", $"{side}-cert-allowed-hostname"];
 
-    /// <summary>The version and the suites apply to both sides.</summary>
+    /// <summary>
+    /// Translates the TLS restrictions for clients or for peers. The minimum version and the cipher suites apply to both.
+    /// </summary>
     private void TranslateRules(string side, string section)
     {
         _hasTls = true;

@@ -4,7 +4,10 @@ using ActorQuorum.Configuration.Sources;
 
 namespace ActorQuorum.Cli.EtcdFlags;
 
-/// <summary>The node's settings that etcd's flags stand for. Each keeps its flag as its source.</summary>
+/// <summary>
+/// The result of translating etcd's flags into ActorQuorum settings for <c>aq etcd</c>. Each setting records the flag that it came from, so
+/// that errors and <c>--check</c> can name that flag.
+/// </summary>
 internal sealed class Translation(FlagSet flags)
 {
     private const string Default = "etcd's default";
@@ -18,7 +21,7 @@ internal sealed class Translation(FlagSet flags)
     /// <summary>The probable client addresses of the other members.</summary>
     public IReadOnlyList<string> JoinAddresses { get; set; } = [];
 
-    /// <exception cref="ConfigurationException">A flag is invalid or refused.</exception>
+    /// <exception cref="ConfigurationException">A flag is invalid or rejected.</exception>
     public static Translation Of(FlagSet flags)
     {
         var translation = new Translation(flags);

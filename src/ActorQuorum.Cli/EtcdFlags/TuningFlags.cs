@@ -4,7 +4,9 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Cli.EtcdFlags;
 
-/// <summary>Translates the flags for timeouts, limits, compaction and logs.</summary>
+/// <summary>
+/// Translates etcd's flags for timeouts, limits, tokens, compaction and logging into ActorQuorum settings, for <c>aq etcd</c>.
+/// </summary>
 internal sealed class TuningFlags(Translation to)
 {
     private const long MaxDiskQuotaBytes = 16L << 40;
@@ -49,7 +51,10 @@ internal sealed class TuningFlags(Translation to)
             to.Set("server.max-txn-ops", Math.Min(operations.Number, TxnFields.WideLimit), operations);
     }
 
-    /// <summary>etcd's simple tokens end after a time without use, and its JWTs at a fixed age.</summary>
+    /// <summary>
+    /// Translates the lifetime of authentication tokens. etcd's simple tokens expire after an idle time, whereas its JWTs expire at a fixed
+    /// age.
+    /// </summary>
     private void TranslateTokens()
     {
         var (min, max) = (TimeSpan.FromSeconds(1), TimeSpan.FromDays(366));
@@ -67,7 +72,9 @@ internal sealed class TuningFlags(Translation to)
         }
     }
 
-    /// <summary>Zero means the default, and a number without a unit is in nanoseconds.</summary>
+    /// <summary>
+    /// Sets a duration, clamped to the given range. Zero keeps the default, and a number without a unit is in nanoseconds.
+    /// </summary>
     private void SetDuration(string key, string text, FlagValue from, TimeSpan min, TimeSpan max)
     {
         if (!CommonUnits.TryParseDuration(text.All(char.IsAsciiDigit) ? $"{text}ns" : text, out var time))
@@ -78,7 +85,9 @@ internal sealed class TuningFlags(Translation to)
         to.Set(key, (long)nearest.TotalMilliseconds, from);
     }
 
-    /// <summary>Unlike a node by default, etcd keeps every revision until a client or a flag asks for a compaction.</summary>
+    /// <summary>
+    /// Disables ActorQuorum's default compaction unless a flag requests compaction, because etcd keeps every revision by default.
+    /// </summary>
     private void TranslateCompaction()
     {
         if (_flags["auto-compaction-mode"] is { Text: not ("periodic" or "revision") } mode)

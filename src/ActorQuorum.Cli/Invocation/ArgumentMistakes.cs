@@ -15,7 +15,7 @@ internal static class MisspelledOptions
     /// <summary>Returns an error for the first misspelled option, or null.</summary>
     public static string? Find(ParseResult parsed)
     {
-        // Such a command parses its own flags.
+        // A command with its own flags, such as aq etcd, validates them itself.
         if (parsed.CommandResult.Command is DocumentedCommand { HasOwnFlags: true }) return null;
         var arguments = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens).ToArray();
         var afterDashes = parsed.Tokens.Reverse().TakeWhile(token => token.Type != TokenType.DoubleDash).Count();
@@ -28,6 +28,7 @@ internal static class MisspelledOptions
     }
 }
 
+/// <summary>Detects an unknown subcommand, and suggests the one with the closest spelling.</summary>
 internal static class MisspelledCommands
 {
     /// <summary>Returns an error for an unknown command, or null.</summary>
@@ -48,7 +49,10 @@ internal static class InvalidArguments
 {
     private const string RawArguments = "/proc/self/cmdline";
 
-    /// <summary>Returns an error, or null. Only Linux can tell a replaced byte from a replacement character that was typed.</summary>
+    /// <summary>
+    /// Returns an error, or null. This works only on Linux, where the raw arguments show whether U+FFFD was typed or replaces an invalid
+    /// byte.
+    /// </summary>
     public static string? Find(string[] args) =>
         Array.FindIndex(args, word => word.Contains('\uFFFD', StringComparison.Ordinal)) is >= 0 and var index
         && File.Exists(RawArguments) && !Utf8.IsValid(File.ReadAllBytes(RawArguments))

@@ -4,7 +4,10 @@ using ActorQuorum.Configuration.Sources;
 
 namespace ActorQuorum.Cli.Invocation;
 
-/// <summary>The options that supply a node's settings. Variables override the files, and <c>--set</c> overrides both.</summary>
+/// <summary>
+/// The command-line options that supply a node's settings: <c>--config</c>, <c>--name</c> and <c>--set</c>. Environment variables override
+/// the files, and <c>--set</c> overrides both.
+/// </summary>
 internal sealed class ConfigurationOptions
 {
     private readonly Option<string[]> _files = new("--config", "-c")
@@ -42,7 +45,10 @@ internal sealed class ConfigurationOptions
 
     public string? GetName(ParseResult parsed) => parsed.GetValue(_name);
 
-    /// <summary>Returns these options for a command to print, followed by more settings. Passwords are hidden.</summary>
+    /// <summary>
+    /// Returns these options as arguments, followed by additional <c>--set</c> options, for printing a suggested command. Passwords are
+    /// hidden.
+    /// </summary>
     public IEnumerable<string> Repeat(ParseResult parsed, IEnumerable<string> settings) =>
     [
         .. (parsed.GetValue(_files) ?? []).SelectMany(file => (string[])["-c", file]),
@@ -50,7 +56,7 @@ internal sealed class ConfigurationOptions
         .. (parsed.GetValue(_settings) ?? []).Select(HidePassword).Concat(settings).SelectMany(setting => (string[])["--set", setting]),
     ];
 
-    /// <summary>Whether any source exists.</summary>
+    /// <summary>Whether the command line or the environment supplies any configuration.</summary>
     public bool HasSource(ParseResult parsed) => IsGiven(parsed) || GetSources(parsed).Layers.Any(layer => layer.Count > 0);
 
     public SettingSources GetSources(ParseResult parsed)

@@ -2,7 +2,7 @@ using System.CommandLine;
 
 namespace ActorQuorum.Cli.Invocation;
 
-/// <summary>Asks before a command destroys something, unless it has <c>--yes</c>.</summary>
+/// <summary>The <c>--yes</c> option of destructive commands, and the confirmation prompt that it skips.</summary>
 internal sealed class Confirmation
 {
     public Option<bool> Option { get; } = new("--yes", "-y") { Description = "Do not ask for confirmation." };

@@ -11,7 +11,7 @@ internal static class ExitCode
     /// <summary>The command line or a configuration file is invalid.</summary>
     public const int Usage = 2;
 
-    /// <summary>There is no majority: no leader, no answer in time, or no reachable endpoint.</summary>
+    /// <summary>The cluster is unavailable: it has no leader, did not respond in time, or has no reachable endpoint.</summary>
     public const int NoQuorum = 3;
 
     /// <summary>A write was sent, but no response arrived. The write may still take effect.</summary>

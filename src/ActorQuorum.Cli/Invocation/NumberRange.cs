@@ -2,6 +2,7 @@ using System.Globalization;
 
 namespace ActorQuorum.Cli.Invocation;
 
+/// <summary>Validates that a numeric command-line option is within its range, and fails with a usage error otherwise.</summary>
 internal static class NumberRange
 {
     public static int Check(string option, int value, int min, int max) => value >= min && value <= max

@@ -5,8 +5,8 @@ using ActorQuorum.Server.Debug.Wire;
 namespace ActorQuorum.Cli.Invocation;
 
 /// <summary>
-/// The command of the first release, <c>actorquorum</c>. Where that release and <c>aq</c> contradict each other, the name by which the
-/// program was started decides.
+/// Backward compatibility for <c>actorquorum</c>, the name of the command line in the first release. When the program is started under that
+/// name, it keeps that release's behaviour wherever <c>aq</c> differs.
 /// </summary>
 internal static class OldCommand
 {
@@ -14,6 +14,7 @@ internal static class OldCommand
 
     public const string Library = "actorquorum-cli.dll";
 
+    /// <summary>Whether this process was started as <c>actorquorum</c> instead of <c>aq</c>.</summary>
     public static bool IsRunning { get; } = Path.GetFileName(Environment.GetCommandLineArgs()[0]) == Library;
 
     /// <summary>How many columns <c>status -o simple</c> prints. The first release ended with the size.</summary>
@@ -24,7 +25,10 @@ internal static class OldCommand
         if (IsRunning) AppContext.SetSwitch(OldLabelValues.Switch, true);
     }
 
-    /// <summary>The first release did not read etcdctl's variables, which may point to another cluster.</summary>
+    /// <summary>
+    /// Whether an environment variable must be ignored. The first release did not read etcdctl's environment variables, which may point to
+    /// another cluster.
+    /// </summary>
     public static bool Ignores(string variable) => IsRunning && variable.StartsWith("ETCDCTL_", StringComparison.Ordinal);
 
     public static string DescribeQueue(Peer peer) =>

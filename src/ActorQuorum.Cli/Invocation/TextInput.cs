@@ -2,10 +2,13 @@ using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Cli.Invocation;
 
-/// <summary>The lines of a file or of standard input, in any usual encoding.</summary>
+/// <summary>
+/// Reads a command's text input line by line from a file or standard input. It detects the encoding, limits the size, and reports failures
+/// as usage errors.
+/// </summary>
 internal sealed class TextInput : IDisposable
 {
-    // A pipe's writer may keep it open until this process exits.
+    // How long to wait for more input from a pipe, whose writer may keep it open until this process exits.
     private static readonly TimeSpan s_restTimeout = TimeSpan.FromSeconds(1);
 
     private readonly string _name;
@@ -14,18 +17,18 @@ internal sealed class TextInput : IDisposable
 
     /// <param name="name">The name and source of the input, for messages.</param>
     /// <param name="reader">The text.</param>
-    /// <param name="isFile">Whether the text has an end that can be waited for.</param>
+    /// <param name="isFile">Whether the input is a file, so that reading to its end needs no timeout.</param>
     public TextInput(string name, TextReader reader, bool isFile) => (_name, _reader, _isFile) = (name, reader, isFile);
 
     /// <summary>The number of the line that was read last, starting at 1.</summary>
     public int LineNumber { get; private set; }
 
-    /// <summary>Whether the path of <see cref="OpenLines"/> gives its text only once.</summary>
+    /// <summary>Whether the path given to <see cref="OpenLines"/> is a pipe, which can be read only once.</summary>
     public bool IsPipe { get; private init; }
 
     /// <param name="what">The name of the input in messages, such as "the transaction".</param>
     /// <param name="path">The file, or null for standard input.</param>
-    /// <param name="maxBytes">The size above which the input is refused.</param>
+    /// <param name="maxBytes">The size above which the input is rejected.</param>
     /// <exception cref="CommandFailedException">The file cannot be opened.</exception>
     public static TextInput Open(string what, string? path, int maxBytes)
     {
@@ -34,7 +37,7 @@ internal sealed class TextInput : IDisposable
         return new(name, Console.IsInputRedirected ? new SavedText(Console.OpenStandardInput(), maxBytes) : Console.In, isFile: false);
     }
 
-    /// <summary>Opens a file of any size, whose lines have a largest size.</summary>
+    /// <summary>Opens a file, and limits the size of each line instead of the total size.</summary>
     public static TextInput OpenLines(string what, string path, int maxLineBytes)
     {
         var name = $"{what} from {path}";
@@ -53,7 +56,9 @@ internal sealed class TextInput : IDisposable
             : line;
     }
 
-    /// <summary>Returns the next line that is not blank, or null. It never waits for a terminal, and briefly for a pipe.</summary>
+    /// <summary>
+    /// Returns the next line that is not blank, or null. It does not wait for input from a terminal, and waits only briefly for a pipe.
+    /// </summary>
     public string? FindMore()
     {
         if (_reader is not SavedText) return null;

@@ -6,9 +6,12 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Journals;
 
-/// <summary>The file that lists the backups of a journal's clusters. It is written last, so a folder without it is incomplete.</summary>
-/// <param name="Id">Tells this backup from all others.</param>
-/// <param name="KeyPrefixes">The journal, and perhaps its snapshot store.</param>
+/// <summary>
+/// The manifest (<c>journal.json</c>) of a folder that <c>aq journal backup</c> has created, which lists the clusters whose snapshots the
+/// folder contains. It is written last, so a folder without it is an incomplete backup.
+/// </summary>
+/// <param name="Id">The unique ID of this backup.</param>
+/// <param name="KeyPrefixes">The key prefixes of the journals and snapshot stores that the backup contains completely.</param>
 /// <param name="Endpoints">The recorded endpoints of each cluster, by its name.</param>
 internal sealed record BackupIndex(string Id, List<string> KeyPrefixes, OrderedDictionary<string, string> Endpoints)
 {

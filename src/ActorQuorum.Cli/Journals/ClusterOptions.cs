@@ -5,12 +5,15 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Journals;
 
-/// <summary>The clusters that the operator has named.</summary>
-/// <param name="Endpoints">The endpoints of each. They replace those in a journal's map.</param>
-/// <param name="TrustsMap">Whether the login may also go to the endpoints in a map.</param>
+/// <summary>The clusters of a sharded journal whose endpoints were given on the command line.</summary>
+/// <param name="Endpoints">The endpoints by cluster name. They override those in the journal's stored cluster map.</param>
+/// <param name="TrustsMap">Whether the user's credentials may also be sent to the endpoints in the cluster map.</param>
 internal sealed record NamedClusters(Dictionary<string, string[]> Endpoints, bool TrustsMap);
 
-/// <summary>The options that say where the further clusters of a journal are.</summary>
+/// <summary>
+/// The options <c>--cluster</c> and <c>--trust-map</c>, which tell a command how to reach the other clusters of an Akka.Persistence journal
+/// that is sharded over several clusters.
+/// </summary>
 internal sealed class ClusterOptions
 {
     private readonly Option<bool> _trustsMap = new("--trust-map")

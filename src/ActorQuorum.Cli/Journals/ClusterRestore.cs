@@ -11,7 +11,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Cli.Journals;
 
-/// <summary>Restores one cluster of a journal into a node's data directory, and gives it the map of the restored journal.</summary>
+/// <summary>
+/// Restores one cluster of a journal backup into a node's data directory, for <c>aq journal restore</c>. If the journal is sharded over
+/// several clusters, it then starts the node briefly to rewrite the stored cluster map, so that the restored clusters refer to each other
+/// and not to the originals.
+/// </summary>
 internal static class ClusterRestore
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(10);
@@ -30,7 +34,7 @@ internal static class ClusterRestore
         if (restore.FindSpaceWarning() is { } warning) ErrorLine.Write(warning);
         if (index.Endpoints.Count == 1) return;
 
-        // The node runs for one command, without clients and without the scripts of its roles.
+        // Start the node only to rewrite the map, without a client-facing server and without role scripts.
         using var timeout = new CancellationTokenSource(s_timeout);
         try
         {
@@ -44,7 +48,10 @@ internal static class ClusterRestore
         }
     }
 
-    /// <summary>The node must first elect itself, and raise the feature level of an older backup.</summary>
+    /// <summary>
+    /// Rewrites the cluster map of one key prefix. It retries, because the node must first elect itself and, for an older backup, raise the
+    /// feature level.
+    /// </summary>
     private static async Task SeparateAsync(
         QuorumStore store, PersistenceKeys keys, BackupIndex index, IReadOnlyDictionary<string, string> endpoints,
         CancellationToken cancellationToken)
@@ -57,7 +64,7 @@ internal static class ClusterRestore
             }
             catch (QuorumException e) when (e.IsTemporary)
             {
-                // The request had no effect.
+                // The request had no effect, so it is safe to retry.
             }
         }
     }

@@ -7,18 +7,22 @@ using ActorQuorum.Journals.Exports;
 
 namespace ActorQuorum.Cli.Journals;
 
-/// <summary>Reads the JSON lines that <see cref="EventOutput"/> writes.</summary>
+/// <summary>
+/// Parses a journal export file for <c>aq journal import</c> and <c>aq journal erase --exported</c>. The file is in JSON Lines, as written
+/// by <see cref="EventOutput"/>. A line is an event unless its <c>kind</c> is <c>snapshot</c>, <c>record</c> (the metadata of a persistence
+/// ID) or <c>loss</c> (data that could not be exported).
+/// </summary>
 internal static class EventFile
 {
-    /// <summary>The largest event has 63 MiB, and a line can have it twice.</summary>
+    /// <summary>An event can have 63 MiB, and a line can contain its payload twice: as JSON and as Base64.</summary>
     private const int MaxLineBytes = 256 << 20;
 
     private const int MaxTags = 4000;
 
-    /// <summary>A payload can have 64 levels, and lies one below the top.</summary>
+    /// <summary>A payload can be nested 64 levels deep, and the line's own object adds one level.</summary>
     private static readonly JsonDocumentOptions s_options = new() { MaxDepth = 65 };
 
-    /// <exception cref="CommandFailedException">The file cannot be read, or a line is no event.</exception>
+    /// <exception cref="CommandFailedException">The file cannot be read, or a line is invalid.</exception>
     public static IEnumerable<ExportItem> Read(string path)
     {
         using var input = TextInput.OpenLines("events", path, MaxLineBytes);
@@ -109,12 +113,15 @@ internal static class EventFile
 
     private static string ToText(JsonElement value) => value.GetString() ?? throw new FormatException();
 
-    /// <summary>The export writes ticks for a timestamp that is no date.</summary>
+    /// <summary>Parses a timestamp into ticks. The export writes raw ticks for a timestamp that is not a valid date.</summary>
     private static long ParseTime(string text) => long.TryParse(text, CultureInfo.InvariantCulture, out var ticks)
         ? ticks
         : DateTimeOffset.Parse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal).UtcTicks;
 
-    /// <summary>Somebody who repairs an event may edit only one of its two forms.</summary>
+    /// <summary>
+    /// Returns the payload from <c>payload</c> (JSON) or <c>payload_base64</c>. If both are present they must agree, because an operator
+    /// who repairs an event might have edited only one.
+    /// </summary>
     private static byte[] GetPayload(JsonElement json)
     {
         var isReadable = json.TryGetProperty("payload", out var readable);

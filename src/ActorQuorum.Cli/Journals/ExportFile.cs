@@ -6,12 +6,18 @@ using ActorQuorum.Journals.Snapshots;
 
 namespace ActorQuorum.Cli.Journals;
 
-/// <summary>Writes all that the actors of a journal would recover.</summary>
+/// <summary>
+/// Writes the file of <c>aq journal export</c>, with everything that persistent actors need for recovery: their events, snapshots and
+/// deletion markers.
+/// </summary>
 internal static class ExportFile
 {
     private const int MaxWarnings = 20;
 
-    /// <summary>Exports one id, or all if it is null. It warns of each id that would not recover.</summary>
+    /// <summary>
+    /// Exports one persistence ID, or all of them if <paramref name="id"/> is null. Prints a warning for each persistence ID whose actor
+    /// could not recover from the file.
+    /// </summary>
     public static async Task<(long Events, long Snapshots)> WriteAsync(
         JournalRouter router, SlicedSnapshots snapshots, string? id, Stream stream)
     {

@@ -7,9 +7,13 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Cli.Journals;
 
 /// <summary>
-/// Reaches all clusters of a journal from any one of them. An address in the map is only a hint, because any writer of the journal can
-/// change it. So the login goes only to the addresses that the operator has given.
+/// Connects an <c>aq</c> command to all clusters of a sharded Akka.Persistence journal. It starts at any one of them (the entry cluster),
+/// whose stored cluster map lists the others.
 /// </summary>
+/// <remarks>
+/// Anyone who can write to the journal can change the addresses in the map. Credentials are therefore sent only to addresses given on the
+/// command line, unless <c>--trust-map</c> is set.
+/// </remarks>
 internal sealed class JournalConnection : IDisposable
 {
     public const string NoLoginAdvice =
@@ -36,8 +40,8 @@ internal sealed class JournalConnection : IDisposable
     public JournalRouter Router { get; }
 
     /// <param name="entry">Any cluster of the journal. The caller disposes it.</param>
-    /// <param name="keys">The journal.</param>
-    /// <param name="given">The other clusters that the operator has named.</param>
+    /// <param name="keys">The journal's key prefix.</param>
+    /// <param name="given">The endpoints of other clusters that were given on the command line.</param>
     /// <param name="takesAnyMap">See <see cref="JournalRouter.TakesAnyMap"/>.</param>
     public static async Task<JournalConnection> OpenAsync(EtcdClient entry, PersistenceKeys keys, NamedClusters given, bool takesAnyMap)
     {
@@ -52,13 +56,16 @@ internal sealed class JournalConnection : IDisposable
         return connection;
     }
 
-    /// <summary>The cluster that the command's endpoints lead to.</summary>
+    /// <summary>The store of the cluster at the command's endpoints.</summary>
     public QuorumStore EntryStore => _entry.Store();
 
     /// <summary>Opens another journal of the same clusters.</summary>
     public Task<JournalConnection> OpenOtherAsync(PersistenceKeys keys) => OpenAsync(_entry, keys, _given, takesAnyMap: false);
 
-    /// <summary>Returns the client of a cluster. It ends with this connection.</summary>
+    /// <summary>
+    /// Returns a client for the named cluster, which is disposed with this connection. Endpoints from the command line take precedence over
+    /// those <paramref name="recorded"/> in the map.
+    /// </summary>
     public EtcdClient Connect(string name, IReadOnlyList<string> recorded)
     {
         if (_given.Endpoints.TryGetValue(name, out var endpoints)) return Connect(endpoints);
@@ -78,6 +85,7 @@ internal sealed class JournalConnection : IDisposable
 
     private static async Task<(string Name, JournalMap? Map, bool IsRestored)> IdentifyAsync(QuorumStore store, PersistenceKeys keys)
     {
+        // One range read returns two adjacent keys: this cluster's own record (its share of the journal), and the cluster map.
         var both = StoreReader.Request(keys.All with { Start = keys.Share.Memory }, limit: 2);
         var (found, _) = await store.RangeAsync(both, CancellationToken.None);
         if (found.Kvs is not [var stored, var next] || stored.Key != keys.Share) return (JournalMap.FirstName, null, false);
@@ -85,7 +93,7 @@ internal sealed class JournalConnection : IDisposable
         var share = JournalShare.Decode(stored.Key.Span, stored.Value.Span);
         var number = map.Find(share.Id);
 
-        // A cluster that is being added has no name yet. No cluster can have this one.
+        // A cluster that is still being added is not in the map yet. "(new)" is not a valid name, so it cannot collide.
         return (number < 0 ? "(new)" : map.Clusters[number].Name, map, share.RaftId != (long)found.Header.ClusterId);
     }
 }

@@ -5,12 +5,15 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Journals;
 
-/// <summary>Looks for the other key prefixes of a cluster. The result is only a hint, because other users can write them.</summary>
+/// <summary>
+/// Finds the other Akka.Persistence journals and snapshot stores (key prefixes) in a cluster, so that <c>aq journal</c> commands can warn
+/// about data that they would miss. The result is only a hint, because other users can write those keys.
+/// </summary>
 internal static class OtherPrefixes
 {
     private const int MaxPrefixes = 100;
 
-    /// <summary>Returns none if the user may not list them.</summary>
+    /// <summary>Lists the key prefixes other than <paramref name="own"/>. The list is empty if the user lacks permission.</summary>
     public static async Task<List<PersistenceKeys>> ListAsync(QuorumStore store, PersistenceKeys own)
     {
         try
@@ -24,7 +27,7 @@ internal static class OtherPrefixes
         }
     }
 
-    /// <summary>Warns if the snapshots of a journal are under another prefix than the command uses.</summary>
+    /// <summary>Warns if the journal's snapshots are stored under a key prefix that the command was not given.</summary>
     public static async Task WarnOfSnapshotsAsync(QuorumStore store, PersistenceKeys journal, PersistenceKeys? given)
     {
         foreach (var other in (await ListAsync(store, journal)).Where(other => other.Prefix != given?.Prefix))
@@ -40,7 +43,7 @@ internal static class OtherPrefixes
             }
             catch (Exception e) when (e is QuorumException or InvalidDataException)
             {
-                // The prefix belongs to somebody else.
+                // The prefix is not readable by this user, or holds other data.
             }
         }
     }

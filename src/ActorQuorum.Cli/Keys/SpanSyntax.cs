@@ -3,7 +3,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Keys;
 
-/// <summary>The arguments and options for one key or a range of keys.</summary>
+/// <summary>
+/// The command-line arguments and options that select one key or a range of keys. <c>get</c>, <c>del</c>, <c>watch</c> and <c>role</c>
+/// share them.
+/// </summary>
 internal sealed class SpanSyntax
 {
     private readonly Argument<string> _key = new("KEY") { Description = "The key, or the key prefix with --prefix (\"\" for all)." };

@@ -6,7 +6,11 @@ using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.Cli.Locks;
 
-/// <summary>Receives a lease's deadlines from a <see cref="DeadlineWriter"/>. All processes share the monotonic clock on Linux.</summary>
+/// <summary>
+/// Runs in the <see cref="Supervisor"/> process of <c>aq lock</c>, and receives the deadlines of the lock's lease through a pipe from the
+/// parent's <see cref="DeadlineWriter"/>. There are two deadlines: when the lease is at risk and the command should stop, and when it is
+/// lost. They are <see cref="Stopwatch"/> timestamps, which all processes share on Linux.
+/// </summary>
 internal sealed partial class DeadlineReader
 {
     private const int SetDescriptorFlags = 2;
@@ -20,7 +24,7 @@ internal sealed partial class DeadlineReader
 
     /// <summary>Reads the first deadlines, and keeps reading until this process exits.</summary>
     /// <param name="handle">The inherited end of the pipe.</param>
-    /// <param name="grace">How long the lease counts as held after the writer has died, at most.</param>
+    /// <param name="grace">The longest time for which the lease still counts as held after the writing process has died.</param>
     public DeadlineReader(string handle, TimeSpan grace)
     {
         _grace = grace;
@@ -68,6 +72,7 @@ internal sealed partial class DeadlineReader
         var graceEnd = Stopwatch.GetTimestamp() + (long)(_grace.TotalSeconds * Stopwatch.Frequency);
         lock (_gate)
         {
+            // End of input means that aq has died: the lease is at risk immediately, and lost after the grace period at the latest.
             _deadlines = messages.IsEmpty ? new(AtRisk: 0, Math.Min(_deadlines.Lost, graceEnd)) : messages[^1];
             _changed.SetResult();
             _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);

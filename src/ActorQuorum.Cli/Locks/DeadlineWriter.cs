@@ -4,7 +4,10 @@ using ActorQuorum.Locks;
 
 namespace ActorQuorum.Cli.Locks;
 
-/// <summary>Sends a lease's deadlines through a pipe to a <see cref="DeadlineReader"/>, whenever they change.</summary>
+/// <summary>
+/// Sends the deadlines of a lock's lease from <c>aq lock</c> to the <see cref="DeadlineReader"/> in its <see cref="Supervisor"/> process
+/// whenever they change, so that the supervisor can stop the command in time even if <c>aq</c> hangs.
+/// </summary>
 internal sealed class DeadlineWriter : IDisposable
 {
     private readonly AnonymousPipeServerStream _pipe = new(PipeDirection.Out, HandleInheritability.Inheritable);

@@ -5,7 +5,10 @@ using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.Cli.Locks;
 
-/// <summary>The descendants of this process, on Linux.</summary>
+/// <summary>
+/// Tracks and kills the descendants of this process on Linux, so that no process started under <c>aq lock</c> outlives the lock. This
+/// process becomes a child subreaper, which makes the kernel reparent orphaned descendants to it.
+/// </summary>
 internal static partial class Descendants
 {
     private const int SetChildSubreaper = 36;
@@ -22,15 +25,18 @@ internal static partial class Descendants
     /// <summary>Makes this process the parent of each descendant whose own parent exits, so that none can leave the tree.</summary>
     public static void AdoptOrphans() => _ = ProcessControl(SetChildSubreaper, 1, 0, 0, 0);
 
-    /// <summary>Removes adopted children that have exited.</summary>
-    /// <param name="command">A child whose exit code .NET reads, or null.</param>
+    /// <summary>Reaps adopted children that have exited (zombies).</summary>
+    /// <param name="command">A child that must not be reaped here because .NET reads its exit code, or null.</param>
     public static void Reap(Process? command)
     {
         var kept = command is { HasExited: false } ? command.Id : 0;
         for (var i = 0; i < MaxReaped && FindZombie() is > 0 and var id && id != kept; i++) _ = WaitForChild(id, 0, NoHang);
     }
 
-    /// <remarks>A zombie counts until it is reaped. A search therefore cannot miss a process that forks and exits meanwhile.</remarks>
+    /// <summary>Creates the tree of all descendants. <paramref name="isWork"/> selects the processes that must end with the lock.</summary>
+    /// <remarks>
+    /// A zombie counts as a descendant until it is reaped, so a scan cannot miss a process that forks and exits during the scan.
+    /// </remarks>
     public static ProcessTree CreateTree(Func<ProcessEntry, bool> isWork, Process? command = null) =>
         new(process => process.Parent == Environment.ProcessId, isWork) { BeforeSearch = () => Reap(command) };
 

@@ -7,7 +7,10 @@ using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.Cli.Locks;
 
-/// <summary>Runs a command under a lock. Forwards signals to the command, and terminates it if the lock is about to be lost.</summary>
+/// <summary>
+/// Runs the command of <c>aq lock</c>, forwards signals to it, and terminates it if the lock is about to be lost. On Linux, a separate
+/// <see cref="Supervisor"/> process enforces this. Elsewhere this process does, with a <see cref="WindowsJob"/> on Windows.
+/// </summary>
 internal static class GuardedProcess
 {
     // SIGCONT on Linux.
@@ -33,7 +36,8 @@ internal static class GuardedProcess
 
     private static async Task<int> RunSupervisedAsync(string[] command, RenewedLease lease, Func<ProcessStartInfo, Process> start)
     {
-        // A shell can leave children to this process, such as a "tee" for its output. Their descendants must not be taken for work.
+        // A shell can leave this process with children of its own, such as a "tee" for its output. In that case orphans are not adopted,
+        // because their descendants would be mistaken for the command's.
         var adoptsOrphans = !Descendants.Exist;
         if (adoptsOrphans) Descendants.AdoptOrphans();
         using var deadlines = new DeadlineWriter(lease);

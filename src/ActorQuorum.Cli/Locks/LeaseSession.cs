@@ -11,15 +11,18 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Locks;
 
-/// <summary>Holds a lock or an election's leadership until disposal, a stop signal, or the loss of its lease or key.</summary>
-/// <param name="client">The session disposes it.</param>
-/// <param name="options">The lease's time, and the key's value.</param>
+/// <summary>
+/// Acquires and holds a lock for <c>aq lock</c>, or leadership for <c>aq elect</c>, until disposal, a stop signal, or the loss of its lease
+/// or key.
+/// </summary>
+/// <param name="client">The client, which the session disposes.</param>
+/// <param name="options">The lease's TTL, and the value to store in the key.</param>
 /// <param name="subject">How error messages refer to the lock or election, for example <c>the lock backup</c>.</param>
 internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options, string subject) : IAsyncDisposable
 {
     private const string KeyDeleted = "its key was deleted, or its lease has expired or was revoked";
 
-    // A candidate can store a value of any size.
+    // Limits the holder's value in messages, because a client can store a value of any size.
     private const int MaxHolderLength = 256;
 
     private static readonly TimeSpan s_explainDelay = TimeSpan.FromSeconds(1);
@@ -29,7 +32,7 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
 
     public RenewedLease Lease { get; private set; } = null!;
 
-    /// <summary>Where the reason for a long wait is read.</summary>
+    /// <summary>The store from which the current holder is read, in order to report it during a long wait.</summary>
     public QuorumStore Holders { get; init; } = client.Store();
 
     /// <summary>Waits until this client acquires the lock or wins the election. Prints the reason if the wait is long.</summary>
@@ -41,7 +44,7 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
         {
             Lease = (await _locks.GetSessionAsync().WaitAsync(_signals.Requested)).Lease;
 
-            // Not awaited, because the node that ExplainAsync queries may hang.
+            // Not awaited, because the node that is asked for the holder may hang.
             _ = ExplainAsync(keys, name, waitEnded.Token);
             var held = await WaitAsync(name, keys.ToStoredKey(name), limit);
             await waitEnded.CancelAsync();
@@ -76,7 +79,7 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
 
     public CommandFailedException CreateLostException() => new(ExitCode.Failed, $"lost {subject}: {Lease.Reason}");
 
-    /// <summary>Waits through outages, for as long as the lease lasts.</summary>
+    /// <summary>Waits for the lock, and retries after temporary failures for as long as the lease is valid.</summary>
     private async Task<QuorumLock> WaitAsync(string name, ByteString storedName, TimeSpan limit)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(_signals.Requested, Lease.Lost);
@@ -95,7 +98,7 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
         }
     }
 
-    /// <summary>The command's supervisor follows only the lease.</summary>
+    /// <summary>Treats the deletion of the key as a loss of the lease, because the command's supervisor monitors only the lease.</summary>
     private void LoseKey()
     {
         if (Lease.IsValid) _ = Lease.LoseAsync(KeyDeleted);

@@ -6,7 +6,10 @@ using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.Cli.Locks;
 
-/// <summary>Starts a process and forwards stop signals to it. A signal that arrives during the start is forwarded afterwards.</summary>
+/// <summary>
+/// Starts the child process of <c>aq lock</c> and forwards stop signals to it. A signal that arrives during the start is forwarded
+/// afterwards.
+/// </summary>
 internal sealed class SignalForwarder : IDisposable
 {
     private const int HangUp = 1;

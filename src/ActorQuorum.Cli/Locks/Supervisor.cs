@@ -6,12 +6,20 @@ using ActorQuorum.Platform.ChildProcesses;
 namespace ActorQuorum.Cli.Locks;
 
 /// <summary>
-/// A process between <c>aq lock</c> and its command, on Linux. It exits only after the command's descendants have ended. It enforces the
-/// lease's deadlines on its own, so the command also ends in time if <c>aq lock</c> is killed or paused.
+/// A helper process between <c>aq lock</c> and its command on Linux, which stops the command and its descendants before the lock is lost.
+/// It enforces the lease's deadlines by itself, so this also works if <c>aq lock</c> is killed or paused.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Start the command, and wait until it exits or the lease is at risk of expiring.</item>
+/// <item>If the command exited normally, give its background processes a moment to finish. Daemons are left running.</item>
+/// <item>Send SIGTERM to the remaining processes.</item>
+/// <item>Kill them when the lease is lost, or when the grace period after the command's exit is over.</item>
+/// </list>
+/// </remarks>
 internal static partial class Supervisor
 {
-    /// <summary>The first argument of the process. It is not part of the command line that users rely on.</summary>
+    /// <summary>The first argument, which makes <c>aq</c> run as the supervisor. It is not part of the public command line.</summary>
     public const string Argument = "--internal-lock-supervisor";
 
     // Lets a process that the command left behind finish its output, or become a daemon.
@@ -59,7 +67,7 @@ internal static partial class Supervisor
 
         if (isFinished) ErrorLine.Write("stopping the command's background processes; start them with setsid or nohup to keep them");
 
-        // After a loss, another holder may be running already.
+        // Skip the graceful SIGTERM if the lease is already lost, because another holder may be running.
         if (!lease.IsLost) tree.Signal(ProcessEntry.Terminate);
         if (!await WaitAsync(lease.GetTimeUntilLost) || !await tree.WaitAsync(s_grace, () => lease.IsLost))
             await Descendants.KillAsync(tree);

@@ -6,8 +6,9 @@ using ActorQuorum.Cli.Invocation;
 namespace ActorQuorum.Cli.Locks;
 
 /// <summary>
-/// A job object of Windows, with this process and all that it starts. Windows kills the members when the last handle closes, so the handle
-/// stays open until this process ends. Joining the job first leaves no moment in which a command could start something outside it.
+/// A Windows job object that keeps the command of <c>aq lock</c> from outliving the lock. Windows kills all processes in the job when its
+/// last handle closes, so the handle stays open until this process exits. This process joins the job before it starts the command, so that
+/// every descendant is in the job from the beginning.
 /// </summary>
 internal sealed partial class WindowsJob
 {
@@ -23,7 +24,7 @@ internal sealed partial class WindowsJob
 
     private readonly nint _handle = CreateJobObject(0, 0);
 
-    /// <exception cref="CommandFailedException">Windows refuses the job.</exception>
+    /// <exception cref="CommandFailedException">The job could not be created or joined.</exception>
     public WindowsJob()
     {
         var limits = new Limits { Flags = KillOnClose | MayBreakAway };
@@ -36,7 +37,7 @@ internal sealed partial class WindowsJob
         }
     }
 
-    /// <summary>Kills all other members, and waits until they are gone.</summary>
+    /// <summary>Kills all other processes in the job, and waits briefly for them to exit.</summary>
     public async Task KillOthersAsync()
     {
         var start = Stopwatch.GetTimestamp();
@@ -51,7 +52,7 @@ internal sealed partial class WindowsJob
     {
         try
         {
-            // Another process may have taken the id in the meantime. The open handle keeps that from happening after the check.
+            // The process ID may have been reused, so check that the process is in the job. The open handle prevents reuse after the check.
             using var process = Process.GetProcessById(id);
             if (IsInJob(process.Handle, _handle, out var isMember) != 0 && isMember != 0) process.Kill();
         }

@@ -5,14 +5,17 @@ using Serilog.Parsing;
 
 namespace ActorQuorum.Cli.Logging;
 
-/// <summary>Writes log events on its own thread, so that a stopped terminal (Ctrl-S) cannot block a node.</summary>
+/// <summary>
+/// A Serilog sink that writes to another sink on its own thread, so that a paused terminal (Ctrl-S) or a slow disk cannot block a node.
+/// When its queue is full, it drops events and later logs how many.
+/// </summary>
 internal sealed class BackgroundSink : ILogEventSink, IDisposable
 {
     private const int MaxQueuedEvents = 4096;
     private static readonly MessageTemplate DroppedTemplate =
         new MessageTemplateParser().Parse("{Dropped} log lines were dropped here, because the output is too slow or its disk is full");
 
-    // Not a channel, whose reader is woken by the thread pool. A starved pool would cost the last lines before a stop.
+    // A Channel would need the thread pool to wake its reader, so a starved pool would lose the last lines before a shutdown.
 #pragma warning disable CA2213 // Other threads may still log. The collection needs no disposal, because it uses no wait handle.
     private readonly BlockingCollection<LogEvent> _queue = new(MaxQueuedEvents);
 #pragma warning restore CA2213
@@ -47,7 +50,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
         if (_thread.Join(_flushTimeout) && _inner is IDisposable output) TryUse(output.Dispose);
     }
 
-    /// <summary>An output that fails must not stop the node.</summary>
+    /// <summary>Runs an action on the output and returns false on an I/O error, because a failing log must not stop the node.</summary>
     private static bool TryUse(Action useOutput)
     {
         try

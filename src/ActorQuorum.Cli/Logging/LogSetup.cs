@@ -15,7 +15,7 @@ namespace ActorQuorum.Cli.Logging;
 /// <summary>Creates a node's log: the console, and a file if one is configured, each as text or JSON.</summary>
 internal static class LogSetup
 {
-    // How long a stop waits for the last lines. A stopped terminal never takes them.
+    // How long shutdown waits for the last lines to be written. A paused terminal would block forever.
     private static readonly TimeSpan s_consoleFlushTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_fileFlushTimeout = TimeSpan.FromSeconds(10);
 
@@ -44,7 +44,9 @@ internal static class LogSetup
         return log.CreateLogger();
     }
 
-    /// <summary>Role changes share the election's category, which users filter by. So their own level needs a filter.</summary>
+    /// <summary>
+    /// Applies <c>logging.levels.roles</c> to role changes. That needs a filter, because they are logged in the election's category.
+    /// </summary>
     private static void FilterRoleChanges(LoggerConfiguration log, CategoryLevels levels, LogEventLevel general)
     {
         if (levels.Roles is null) return;
@@ -62,6 +64,7 @@ internal static class LogSetup
         format == LogFormat.Json ? new JsonFormatter(renderMessage: true) : new LogLineFormatter(coloured);
 }
 
+/// <summary>Adds the node's name to each log event that does not have one.</summary>
 internal sealed class NameEnricher(Func<string> name) : ILogEventEnricher
 {
     private const string Property = "Node";

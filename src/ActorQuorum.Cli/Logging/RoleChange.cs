@@ -2,7 +2,10 @@ using Serilog.Events;
 
 namespace ActorQuorum.Cli.Logging;
 
-/// <summary>Recognizes a change of role: the event has a term or epoch, and a new role, leader or master.</summary>
+/// <summary>
+/// Recognizes the log events that report a node's change of role, so that they can be highlighted and filtered. Such an event has a term
+/// (Raft) or an epoch (broadcast election), and a new role, leader or master.
+/// </summary>
 internal static class RoleChange
 {
     public static bool Matches(LogEvent logEvent) =>

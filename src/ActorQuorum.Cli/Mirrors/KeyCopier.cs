@@ -5,7 +5,11 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.Cli.Mirrors;
 
-/// <summary>Copies keys without their leases, so that none expires in the target while the mirror is stopped.</summary>
+/// <summary>
+/// Copies keys from the source to the target of <c>aq mirror</c>, either by comparing all keys or by applying watched changes. Keys are
+/// copied without their leases, so that none expires in the target while the mirror is stopped. The leases are recorded in
+/// <see cref="LeaseNotes"/> and attached when the mirror finishes.
+/// </summary>
 internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorState state, LeaseNotes notes)
 {
     private const int MaxKnownLeases = 100_000;
@@ -14,14 +18,16 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
 
     public SourceLeases Leases { get; } = new(source);
 
-    /// <summary>The number of the wanted keys in the last comparison.</summary>
+    /// <summary>The number of expected keys in the last comparison.</summary>
     public long Keys { get; private set; }
 
-    /// <summary>An interrupted end can have left leases in the target.</summary>
+    /// <summary>
+    /// Whether the target's key is an up-to-date copy. It must have no lease, which an interrupted <c>--finish</c> may have attached.
+    /// </summary>
     public static bool IsCopy(KeyValue wanted, KeyValue actual) => wanted.Value == actual.Value && actual.Lease == 0;
 
     /// <summary>Makes all keys of the target equal to those of the source, and returns the number of changes.</summary>
-    /// <param name="revision">The source's revision. With zero, each page is the newest.</param>
+    /// <param name="revision">The source revision to copy, or zero to read each page at the latest revision.</param>
     public async Task<long> RepairAsync(long revision)
     {
         notes.BeginRound();
@@ -34,7 +40,10 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
         return changed;
     }
 
-    /// <summary>Applies the last change of each of some keys. A key's note lasts for at least as long as the target has the key.</summary>
+    /// <summary>
+    /// Applies watched changes, at most one per key. Version 0 means a deletion. A key's lease is recorded before the key is written, and
+    /// forgotten only after the key is deleted.
+    /// </summary>
     public async Task ApplyAsync(IReadOnlyCollection<KeyValue> changes)
     {
         await NoteAsync([.. changes.Where(pair => pair.Version > 0)], mayForget: true);
@@ -43,7 +52,10 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
         foreach (var pair in changes.Where(pair => pair.Version == 0)) notes.Set(pair.Key, default);
     }
 
-    /// <summary>Lists the changes that give the actual keys the wanted values.</summary>
+    /// <summary>
+    /// Merges two streams that are sorted by key, and yields the puts and deletes that turn <paramref name="actual"/> into
+    /// <paramref name="wanted"/>.
+    /// </summary>
     public async IAsyncEnumerable<RequestOp> CompareAsync(
         IAsyncEnumerable<KeyValue> wanted, IAsyncEnumerable<KeyValue> actual, Func<KeyValue, KeyValue, bool> isSame)
     {
@@ -72,6 +84,7 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
         : throw new CommandFailedException(
             ExitCode.Failed, "the source has Akka.Persistence keys, which depend on their revisions. Migrate it with a snapshot instead.");
 
+    /// <summary>Records the lease of each key, and remembers the newest key version as the state's <see cref="Witness"/>.</summary>
     private async ValueTask<IEnumerable<KeyValue>> NoteAsync(IReadOnlyCollection<KeyValue> pairs, bool mayForget)
     {
         if (mayForget && Leases.Count > MaxKnownLeases) Leases.Forget();

@@ -5,14 +5,19 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Mirrors;
 
-/// <param name="Id">The id. Zero for a key without a lease.</param>
-/// <param name="TtlSeconds">The time that it was granted for. Zero if it had ended already.</param>
+/// <summary>The lease that a key has in the source of a mirror.</summary>
+/// <param name="Id">The lease ID, or zero for a key without a lease.</param>
+/// <param name="TtlSeconds">The granted TTL, or zero if the lease had already expired.</param>
 internal readonly record struct NotedLease(long Id, long TtlSeconds);
 
 /// <summary>
-/// The leases of the copied keys, which the target gets only at the end. A file keeps them, so that a mirror can finish without its
-/// source. Each record has a hash of the key (16 bytes), the lease's id (8) and its time to live (8). A later one replaces an earlier one.
+/// Records which lease each key copied by <c>aq mirror</c> has in the source, because the target gets the leases only when the mirror
+/// finishes. The records are kept in a file, so that a mirror can finish after its source is lost.
 /// </summary>
+/// <remarks>
+/// The file is an append-only log that is rewritten when most of it is obsolete. A record has a hash of the key (16 bytes), the lease ID
+/// (8) and the TTL (8). The last record of a key wins.
+/// </remarks>
 internal sealed class LeaseNotes : IDisposable
 {
     private const int RecordBytes = 32;
@@ -40,7 +45,7 @@ internal sealed class LeaseNotes : IDisposable
             Remember(BinaryPrimitives.ReadUInt128BigEndian(record), new(id, BinaryPrimitives.ReadInt64BigEndian(record.AsSpan(24))));
         }
 
-        // A crash can have cut the last record.
+        // A crash may have left the last record incomplete.
         _file.Position = _file.Length - (_file.Length % RecordBytes);
     }
 
@@ -61,10 +66,10 @@ internal sealed class LeaseNotes : IDisposable
         Remember(hash, lease);
     }
 
-    /// <summary>Begins to note all keys of the source.</summary>
+    /// <summary>Starts a full scan of the source, during which <see cref="Set"/> is called for every key.</summary>
     public void BeginRound() => _round++;
 
-    /// <summary>Forgets the keys that this round has not noted.</summary>
+    /// <summary>Removes the keys that the full scan has not seen, and rewrites the file.</summary>
     public void EndRound()
     {
         foreach (var (hash, note) in _byKey)

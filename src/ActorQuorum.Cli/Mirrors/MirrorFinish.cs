@@ -6,19 +6,29 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Mirrors;
 
-/// <summary>Ends a mirror: it gives the keys in the target their leases, and then records that the target belongs to its clients.</summary>
+/// <summary>Performs the cutover of <c>aq mirror --finish</c>, after which clients use the target instead of the source.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Copy the source at one revision, and verify the target against it.</item>
+/// <item>Check that the source has not changed since, except for expired leases.</item>
+/// <item>Grant the source's leases in the target, which has had none so far, and attach them to their keys. Keys whose leases have expired
+/// are deleted.</item>
+/// <item>Record in the state file that the mirror has finished, so that it never writes to the target again.</item>
+/// </list>
+/// Without the source, the first two steps are skipped.
+/// </remarks>
 internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNotes notes)
 {
     private static readonly ParallelOptions s_leaseCalls = new() { MaxDegreeOfParallelism = 64 };
     private static readonly TimeSpan s_renewalCheckPeriod = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>The time to live of each lease. Zero if it has ended in the source.</summary>
+    /// <summary>The TTL by lease ID. Zero if the lease has expired in the source.</summary>
     private readonly ConcurrentDictionary<long, long> _ttlSeconds = [];
     private readonly ConcurrentDictionary<long, long> _renewedAt = [];
     private long _expiredKeys;
     private long _leasedKeys;
 
-    /// <summary>Copies the rest, and verifies it.</summary>
+    /// <summary>Copies the remaining changes, verifies the target, and finishes the mirror.</summary>
     public async Task FinishAsync(MirrorSide source, KeyCopier copier, SourceCheck history)
     {
         var revision = await history.CheckAsync();
@@ -34,7 +44,7 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
         foreach (var lease in notes.Leases) _ttlSeconds[lease.Id] = 0;
         foreach (var id in living) _ttlSeconds[id] = copier.Leases.GetTtl(id);
 
-        // Leases go on expiring after the clients have stopped.
+        // Leases continue to expire after the clients have stopped, so their keys' deletions are the only changes allowed here.
         var keys = copier.Keys;
         if (await history.CheckAsync() != revision)
         {
@@ -48,7 +58,7 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
         ReportEnd();
     }
 
-    /// <summary>Uses what the target has, and says what may be missing.</summary>
+    /// <summary>Finishes with the keys that the target already has, and prints what may be missing.</summary>
     public async Task FinishWithoutSourceAsync()
     {
         if (notes.WasMissing)
@@ -98,7 +108,10 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
         state.Save(revision, isComplete: false, endedAt: (await target.ReadHeaderAsync()).Revision);
     }
 
-    /// <summary>Returns null for a key without a lease.</summary>
+    /// <summary>
+    /// Returns the operation that attaches a key's lease, or that deletes the key if the lease has expired. Returns null for a key without
+    /// a lease.
+    /// </summary>
     private RequestOp? Attach(ByteString key)
     {
         var id = notes.Find(key).Id;
@@ -116,7 +129,7 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
         _renewedAt[id] = now;
     }
 
-    /// <summary>Attaching many keys can take longer than a lease lasts.</summary>
+    /// <summary>Renews each lease after a third of its TTL, because attaching many keys can take longer than the TTL.</summary>
     private async Task KeepAliveAsync(CancellationToken stop)
     {
         while (true)

@@ -7,10 +7,16 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Mirrors;
 
-/// <summary>
-/// Keeps the target equal to the source. It trusts only one unbroken watch, and compares all keys before each. While it is not connected,
-/// either side can be restored or changed.
-/// </summary>
+/// <summary>The main loop of <c>aq mirror</c>, which keeps the target cluster equal to the source.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Check that the source still has the history that was copied.</item>
+/// <item>Compare all keys, and correct the target.</item>
+/// <item>Watch the source, and apply its changes in batches.</item>
+/// <item>Start over when the watch breaks or the clusters may have diverged. A watch is never resumed, because either cluster could have
+/// been restored or changed during the disconnection.</item>
+/// </list>
+/// </remarks>
 internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, MirrorState state, KeyCopier copier, SourceCheck history)
 {
     private const int MaxWaitingAnswers = 1024;
@@ -18,7 +24,10 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
 
     private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>A compaction can remove a delete that the watch has not sent yet. The watch then stays behind.</summary>
+    /// <summary>
+    /// How long the target may be behind without receiving a change. A compaction can remove a deletion before the watch has sent it, and
+    /// the watch then never catches up.
+    /// </summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(10);
 
     private readonly Stopwatch _sinceProgress = new();
@@ -29,7 +38,8 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
     {
         while (true)
         {
-            // Pages can be newer than this revision. The watch repeats their changes, and ends at the same values.
+            // The pages can be newer than this revision. That is harmless, because the watch replays their changes and arrives at the same
+            // values.
             var revision = await history.CheckAsync();
             state.Save(revision, isComplete: false);
             copier.Leases.Forget();
@@ -41,7 +51,7 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
         }
     }
 
-    /// <summary>Returns why the watch is no longer enough.</summary>
+    /// <summary>Applies watched changes until all keys must be compared again, and returns the reason.</summary>
     private async Task<string> WatchAsync(CancellationToken stop)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -86,7 +96,7 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
             {
                 await answers.WriteAsync(answer, stop);
 
-                // Empty answers take up the places that a large one needs.
+                // Bound the queue by size: a large response is followed by empty ones that occupy additional slots.
                 for (var i = Math.Min(MaxWaitingAnswers, answer.CalculateSize() / AnswerBytes); i > 0; i--)
                     await answers.WriteAsync(new(), stop);
             }
@@ -107,7 +117,9 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
         return "The connection to the source was lost.";
     }
 
-    /// <summary>Combines the waiting changes, so that one writer can keep up with many.</summary>
+    /// <summary>
+    /// Applies the queued changes as one batch with only the last change of each key, so that the mirror can keep up with many writers.
+    /// </summary>
     private async Task ApplyWaitingAsync(ChannelReader<WatchResponse> answers)
     {
         Dictionary<ByteString, KeyValue> changes = [];
@@ -126,7 +138,9 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
         _sinceProgress.Restart();
     }
 
-    /// <summary>Prints how far the target is behind, or returns why it may differ from the source.</summary>
+    /// <summary>
+    /// Prints how far the target is behind. Returns a reason if the target may have diverged from the source, and otherwise null.
+    /// </summary>
     private async Task<string?> ReportAsync()
     {
         if (await target.HasOtherWritesAsync()) return "Another client has changed the target.";

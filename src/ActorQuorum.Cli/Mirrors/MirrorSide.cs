@@ -12,12 +12,17 @@ using Grpc.Core;
 
 namespace ActorQuorum.Cli.Mirrors;
 
-/// <summary>One cluster of a mirror: etcd or ActorQuorum. All calls are safe to repeat, and are repeated until the timeout.</summary>
-/// <param name="option">The option that names it.</param>
-/// <param name="endpoints">Its addresses.</param>
-/// <param name="pages">The same addresses, which refuse an answer above <see cref="MaxPageBytes"/> before they receive it.</param>
-/// <param name="timeout">How long a call is repeated.</param>
-/// <param name="stop">Ends all calls.</param>
+/// <summary>
+/// The client for the source or the target of <c>aq mirror</c>, which can be etcd or ActorQuorum. All its calls are idempotent, and are
+/// retried until the timeout.
+/// </summary>
+/// <param name="option"><c>--from</c> or <c>--to</c>, for error messages.</param>
+/// <param name="endpoints">The connections to the cluster.</param>
+/// <param name="pages">
+/// Separate connections for reading pages of keys, which reject a response above <see cref="MaxPageBytes"/> without receiving it.
+/// </param>
+/// <param name="timeout">How long a call is retried.</param>
+/// <param name="stop">Cancels all calls.</param>
 internal sealed class MirrorSide(string option, Session endpoints, Session pages, TimeSpan timeout, CancellationToken stop)
     : IDisposable
 {
@@ -27,15 +32,19 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
     private const int MaxBatchBytes = 512 << 10;
     private const int ShownKeyLength = 200;
 
-    /// <summary>The server builds even a page that is refused, so the pages grow slowly.</summary>
+    /// <summary>The page size grows slowly, because the server does the work even for a page that is then rejected as too large.</summary>
     private static readonly Pager s_pager = new(MaxKeys: 1024, PageBytes: 2 << 20, MaxGrowth: 2);
 
     private static readonly ByteString s_zero = ByteString.CopyFrom(0);
 
-    /// <summary>The cluster and its revision if only the mirror has written since <see cref="TakeOverAsync"/>.</summary>
+    /// <summary>
+    /// The cluster ID and revision that the target must have if only the mirror has written to it since <see cref="TakeOverAsync"/>.
+    /// </summary>
     private (ulong ClusterId, long Revision) _expected;
 
-    /// <summary>Checks the header of each page, because a cluster can be replaced while the mirror repeats a read.</summary>
+    /// <summary>
+    /// A callback that validates the header of each page, because a cluster can be replaced while a read is being retried.
+    /// </summary>
     public Func<ResponseHeader, Task>? CheckPageAsync { get; set; }
 
     public static RequestOp Put(KeyValue pair) => new() { RequestPut = new() { Key = pair.Key, Value = pair.Value } };
@@ -47,7 +56,9 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
 
     public async Task<ResponseHeader> ReadHeaderAsync() => (await RangeAsync(new() { Key = s_zero, CountOnly = true })).Header;
 
-    /// <summary>Whether the cluster was restored from files that lack a revision. etcd ignores the question.</summary>
+    /// <summary>
+    /// Whether the cluster was restored from data that lacks this revision. Always false for etcd, which ignores this extension.
+    /// </summary>
     public async Task<bool> HasLostAsync(long revision)
     {
         var request = new MemberListRequest { Linearizable = true, SeenRevision = revision };
@@ -59,7 +70,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
 
     public Task<RangeResponse> CountAsync() => RangeAsync(CountAt(revision: 0));
 
-    /// <summary>Returns null if the revision is compacted, or is still to come.</summary>
+    /// <summary>Reads a range, or returns null if the revision is compacted or in the future.</summary>
     public async Task<RangeResponse?> TryRangeAsync(RangeRequest request)
     {
         try
@@ -72,7 +83,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         }
     }
 
-    /// <summary>Lists all keys in order. With revision zero, each page is the newest.</summary>
+    /// <summary>Lists all keys in order. With revision zero, each page is read at the latest revision.</summary>
     public IAsyncEnumerable<KeyValue> ReadAsync(long revision = 0, bool keysOnly = false) =>
         ReadPagesAsync(revision, keysOnly).SelectMany(page => page);
 
@@ -86,11 +97,14 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         }
     }
 
-    /// <summary>The watch ends when its connection breaks. Fragments keep the answers small.</summary>
+    /// <summary>Watches all keys. The watch is not resumed when its connection breaks, and large responses arrive in fragments.</summary>
     public IAsyncEnumerable<WatchResponse> WatchAsync(long from, CancellationToken cancellationToken) =>
         new SharedWatches(endpoints, new())
             .ReadResponsesAsync(new(s_zero.Memory, s_zero.Memory), from, WatchKind.Unbroken, WatchDetails.Fragments, cancellationToken);
 
+    /// <summary>
+    /// Records the current revision as the baseline for <see cref="HasOtherWritesAsync"/>. Fails if the cluster ID has changed.
+    /// </summary>
     public async Task TakeOverAsync()
     {
         var header = await ReadHeaderAsync();
@@ -100,12 +114,14 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         _expected = (header.ClusterId, header.Revision);
     }
 
-    /// <summary>A write that was repeated can count too.</summary>
+    /// <summary>
+    /// Whether another client has written since <see cref="TakeOverAsync"/>. A retried write of the mirror can cause a false positive.
+    /// </summary>
     public async Task<bool> HasOtherWritesAsync() =>
         await ReadHeaderAsync() is var header && (header.ClusterId, header.Revision) != _expected;
 
-    /// <summary>Applies changes of different keys, and returns their number.</summary>
-    /// <param name="changes">The changes.</param>
+    /// <summary>Applies changes in batched transactions, and returns their number.</summary>
+    /// <param name="changes">The changes, at most one per key.</param>
     /// <param name="beforeBatch">Runs before each transaction.</param>
     public async Task<long> WriteAsync(IAsyncEnumerable<RequestOp> changes, Action? beforeBatch = null)
     {
@@ -131,7 +147,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
     public async Task<IEnumerable<long>> ListLeasesAsync() =>
         (await CallAsync((node, options) => node.Lease.LeaseLeasesAsync(new(), options))).Leases.Select(lease => lease.ID);
 
-    /// <summary>Returns the seconds that a lease was granted for, or zero if it has ended.</summary>
+    /// <summary>Returns the granted TTL of a lease in seconds, or zero if the lease no longer exists.</summary>
     public async Task<long> ReadTtlAsync(long id) =>
         (await CallAsync((node, options) => node.Lease.LeaseTimeToLiveAsync(new() { ID = id }, options))).GrantedTTL;
 
@@ -147,8 +163,8 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         (await CallAsync((node, options) => EtcdMethods.KeepAlive(node.Calls, id, options))).TTL > 0;
 
     /// <summary>
-    /// Whether two sides with the same cluster id are one cluster. The id depends only on names, so separate clusters can share it. A lease
-    /// tells them apart, and changes neither keys nor the revision.
+    /// Whether two sides with the same cluster ID are really one cluster. The ID is derived from names, so separate clusters can share it.
+    /// The test grants a temporary lease on one side and looks for it on the other, which changes neither keys nor the revision.
     /// </summary>
     public async Task<bool> IsSameClusterAsync(MirrorSide other)
     {
@@ -193,7 +209,10 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         }
     }
 
-    /// <summary>Large values can follow small ones. Servers refuse such a page in many ways, or take too long for it.</summary>
+    /// <summary>
+    /// Reads a page, or returns null to request a smaller one. A page can be unexpectedly large, and servers then fail in many different
+    /// ways or time out.
+    /// </summary>
     private async Task<RangeResponse?> TryReadPageAsync(RangeRequest request)
     {
         if (request.Limit == 1) return await RangeAsync(request);
@@ -203,7 +222,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         }
         catch (CommandFailedException)
         {
-            // This fails too if the cluster is down.
+            // Throws if the cause was an unavailable cluster and not the page size.
             await ReadHeaderAsync();
             return null;
         }

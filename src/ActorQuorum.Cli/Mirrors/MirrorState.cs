@@ -9,10 +9,13 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Mirrors;
 
-/// <summary>A version of a key that the mirror has copied. A source that has another one in its place has another history.</summary>
+/// <summary>
+/// The fingerprint of one key version that the mirror has copied. If the source later has a different version at that revision, the source
+/// has been restored or replaced.
+/// </summary>
 internal sealed record Witness(ByteString Key, long Revision, ulong Digest)
 {
-    /// <summary>A longer key is cut, so that it fits into the state file.</summary>
+    /// <summary>Longer keys are truncated, so that they fit into the state file.</summary>
     public const int MaxKeyBytes = 256;
 
     public static Witness Of(KeyValue pair) => new(
@@ -20,14 +23,20 @@ internal sealed record Witness(ByteString Key, long Revision, ulong Digest)
         BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(pair.ToByteArray())));
 }
 
-/// <summary>How many keys the source had at a revision. It shows lost deletes, which leave no <see cref="Witness"/>.</summary>
+/// <summary>
+/// The number of keys in the source at a revision. It detects deletions that a restore has undone, which a <see cref="Witness"/> cannot.
+/// </summary>
 internal sealed record Census(long Revision, long Keys);
 
 /// <summary>
-/// The file that proves that the target's keys are the mirror's own. It has one line: the ids of both clusters, the source's revision that
-/// the target has reached, <see cref="EndedAt"/>, any <see cref="Witness"/> and <see cref="Census"/>, and perhaps the word "replaced". The
-/// line fits into one sector, so it is never torn.
+/// The state file of <c>aq mirror</c>. It records the progress, proves that the target's keys were written by this mirror, and is locked
+/// while the mirror runs.
 /// </summary>
+/// <remarks>
+/// Its single line has both cluster IDs, the source revision that the target has reached, <see cref="EndedAt"/>, an optional
+/// <see cref="Witness"/> and <see cref="Census"/>, and the word "replaced" if <see cref="IsSourceReplaced"/>. The line fits into one disk
+/// sector, so a write is never torn.
+/// </remarks>
 internal sealed class MirrorState : IDisposable
 {
     private const int LineBytes = 512;
@@ -38,7 +47,9 @@ internal sealed class MirrorState : IDisposable
 
     /// <param name="path">The file.</param>
     /// <param name="target">The id of the target cluster.</param>
-    /// <param name="targetAddresses">Its addresses. They record the direction if both clusters have the same id.</param>
+    /// <param name="targetAddresses">
+    /// The target's addresses. If both clusters have the same ID, a hash of the addresses identifies the target instead.
+    /// </param>
     public MirrorState(string path, ulong target, IEnumerable<string> targetAddresses)
     {
         var addresses = Encoding.UTF8.GetBytes(string.Join(',', targetAddresses.Order(StringComparer.Ordinal)));
@@ -69,14 +80,16 @@ internal sealed class MirrorState : IDisposable
     /// <summary>False while a comparison of all keys is under way. The file then has a minus before the revision.</summary>
     public bool IsComplete { get; private set; }
 
-    /// <summary>The target's revision when the mirror was finished, or zero. The target then belongs to its clients.</summary>
+    /// <summary>
+    /// The target's revision when the mirror was finished, or zero if it is unfinished. A finished mirror never writes to the target again.
+    /// </summary>
     public long EndedAt { get; private set; }
 
     public Witness? Witness { get; set; }
 
     public Census? Census { get; set; }
 
-    /// <summary>Whether the source was found to have another history.</summary>
+    /// <summary>Whether the source was found to be restored or replaced.</summary>
     public bool IsSourceReplaced { get; private set; }
 
     private ulong StoredTarget => Source == Target ? _twinTarget : Target;
@@ -98,7 +111,7 @@ internal sealed class MirrorState : IDisposable
         _file.Write(Encoding.ASCII.GetBytes($"{line,-(LineBytes - 1)}\n"));
         _file.SetLength(LineBytes);
 
-        // Progress alone need not be durable, because the mirror copies again what came after an older revision.
+        // Mere progress needs no flush, because resuming from an older revision only copies some changes again.
         if (!isComplete || !IsComplete) Flush();
         Revision = revision;
         IsComplete = isComplete;

@@ -6,12 +6,18 @@ using ActorQuorum.Etcd;
 namespace ActorQuorum.Cli.Mirrors;
 
 /// <summary>
-/// Stops a mirror whose source no longer has the history that the target was copied from. The target may then be the only good copy. An
-/// etcd that was emptied or restored can keep its cluster id.
+/// Stops <c>aq mirror</c> if its source has been restored or replaced, because the target may then be the only good copy of the data.
 /// </summary>
+/// <remarks>
+/// The cluster ID is not enough to detect this, because an etcd cluster can keep its ID when it is emptied or restored. So the check also
+/// verifies that the revision has not decreased, and that a sample key version (<see cref="Witness"/>) and a key count
+/// (<see cref="Census"/>) in the state file still match the source's history.
+/// </remarks>
 internal sealed class SourceCheck
 {
-    /// <summary>One transaction can write several keys that begin with the start of a long one.</summary>
+    /// <summary>
+    /// How many keys to read for a truncated sample key, because one transaction can write several keys with that prefix.
+    /// </summary>
     private const int MaxCandidates = 8;
 
     private readonly MirrorSide _source;
@@ -26,7 +32,7 @@ internal sealed class SourceCheck
         source.CheckPageAsync = CheckAsync;
     }
 
-    /// <summary>Returns the source's revision.</summary>
+    /// <summary>Checks the source's history, and returns its current revision.</summary>
     public async Task<long> CheckAsync()
     {
         if (_state.IsSourceReplaced)
@@ -60,7 +66,7 @@ internal sealed class SourceCheck
 
         if (await _source.TryRangeAsync(request) is { } then) return !then.More && !then.Kvs.Any(pair => Witness.Of(pair) == witness);
 
-        // After a compaction, only a key that has not changed since can tell.
+        // That revision is compacted, so the sample can be compared only if the key has not changed since.
         return !isCut && (await _source.TryRangeAsync(new() { Key = witness.Key }))?.Kvs is [var now]
             && now.ModRevision <= witness.Revision && Witness.Of(now) != witness;
     }
@@ -76,7 +82,9 @@ internal sealed class SourceCheck
         _highestRevision = header.Revision;
     }
 
-    /// <summary>Later writes and compactions in the source would remove the evidence.</summary>
+    /// <summary>
+    /// Records the finding in the state file, because later writes and compactions in the source would remove the evidence.
+    /// </summary>
     private CommandFailedException StopForGood(string problem)
     {
         _state.SaveSourceAsReplaced();

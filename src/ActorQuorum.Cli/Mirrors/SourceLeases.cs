@@ -2,7 +2,10 @@ using System.Collections.Concurrent;
 
 namespace ActorQuorum.Cli.Mirrors;
 
-/// <summary>The times that the source's leases were granted for. It asks for many at once, because they expire meanwhile.</summary>
+/// <summary>
+/// A cache of the granted TTLs of the leases in the source of <c>aq mirror</c>. It queries many leases in parallel, because they can expire
+/// while the mirror reads them.
+/// </summary>
 internal sealed class SourceLeases(MirrorSide source)
 {
     private static readonly ParallelOptions s_calls = new() { MaxDegreeOfParallelism = 64 };
@@ -14,7 +17,7 @@ internal sealed class SourceLeases(MirrorSide source)
     /// <summary>Returns zero for a lease that had ended, or was not read.</summary>
     public long GetTtl(long id) => _ttlSeconds.GetValueOrDefault(id);
 
-    /// <summary>An id can be used again, with another time.</summary>
+    /// <summary>Clears the cache, because a lease ID can be reused with a different TTL.</summary>
     public void Forget() => _ttlSeconds.Clear();
 
     public Task ReadAsync(IEnumerable<long> ids) => Parallel.ForEachAsync(

@@ -5,8 +5,9 @@ using T = object;
 namespace ActorQuorum.Cli.Native;
 
 /// <summary>
-/// Akka.NET builds a delegate type for each ReceiveActor when the actor starts, with one parameter for each handler. A native program
-/// has only the types that its compiler has seen, so this class names them. Nothing calls it.
+/// Makes the Native AOT compiler generate the delegate types that Akka.NET needs. When a ReceiveActor starts, Akka.NET constructs a
+/// delegate type with one parameter per handler, which works under AOT only if that type appears in the code. Nothing calls this class at
+/// run time.
 /// </summary>
 internal static class AkkaHandlers
 {

@@ -4,8 +4,8 @@ using System.Runtime.CompilerServices;
 namespace ActorQuorum.Cli.Native;
 
 /// <summary>
-/// The native runtime ignores a heap limit that begins with <c>0x</c>, or whose variable begins with <c>COMPlus_</c>. The usual runtime
-/// accepts both, and a node derives its quotas from the limit.
+/// Makes the Native AOT build of <c>aq</c> honour the same heap limit environment variables as CoreCLR, because a node derives its quotas
+/// from that limit. Native AOT by itself ignores a value that begins with <c>0x</c> and a name that begins with <c>COMPlus_</c>.
 /// </summary>
 internal static class HeapVariables
 {

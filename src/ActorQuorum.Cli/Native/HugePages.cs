@@ -5,22 +5,25 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.Cli.Native;
 
 /// <summary>
-/// Asks Linux to keep the code and the type tables of a native <c>aq</c> in huge pages. A request touches small parts of some 50 MB, so a
-/// node with few clients otherwise spends much of its time translating addresses. The heap keeps its small pages, so that it can shrink.
+/// Asks Linux to map the code and type tables of the Native AOT build of <c>aq</c> with transparent huge pages. A request touches scattered
+/// parts of about 50 MB, so a node with few clients otherwise spends much of its time on TLB misses. The heap keeps its small pages, so
+/// that it can shrink.
 /// </summary>
 internal static partial class HugePages
 {
-    /// <summary>MADV_COLLAPSE, since Linux 6.1. It changes no content, so a refusal only costs speed.</summary>
+    /// <summary>MADV_COLLAPSE, available since Linux 6.1. If it fails, only performance suffers.</summary>
     private const int Collapse = 25;
 
-    /// <summary>Returns at once, because the kernel may need the disk.</summary>
+    /// <summary>Makes the request on a background thread, because the kernel may have to read from the disk.</summary>
     public static void Request()
     {
         if (!OperatingSystem.IsLinux() || RuntimeFeature.IsDynamicCodeSupported || Environment.ProcessPath is not { } program) return;
         new Thread(() => CollapseRanges(program)) { IsBackground = true, Name = "huge pages" }.Start();
     }
 
-    /// <summary>Finds the program's code, and the nameless memory right after its file, where the runtime unpacks the tables.</summary>
+    /// <summary>
+    /// Finds the program's code, and the anonymous mapping right after its file, into which the runtime unpacks the type tables.
+    /// </summary>
     /// <param name="policy">The system's setting. The kernel ignores it for this request, so this method obeys it.</param>
     /// <param name="maps">The lines of <c>/proc/self/maps</c>.</param>
     /// <param name="program">The path of this program.</param>

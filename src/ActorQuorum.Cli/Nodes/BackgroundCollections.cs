@@ -3,13 +3,18 @@ using System.Runtime;
 namespace ActorQuorum.Cli.Nodes;
 
 /// <summary>
-/// Keeps the full collections of a large heap in the background, because a blocking one can outlast the election timeout. The workstation
-/// collector ends its background thread after 20 idle seconds. If the next full collection does not see the new thread in time, it blocks
-/// (dotnet/runtime#13238). So a node under load starts a background collection before that thread ends.
+/// Prevents blocking gen 2 garbage collections of a large heap, because such a pause can exceed the Raft election timeout.
 /// </summary>
+/// <remarks>
+/// The workstation GC ends its background thread after 20 idle seconds, and the next gen 2 collection blocks if a new thread does not start
+/// in time (dotnet/runtime#13238). So a node under load triggers a background collection before that thread ends.
+/// </remarks>
 internal sealed class BackgroundCollections(TimeSpan electionTimeout)
 {
-    /// <summary>A blocking collection takes about a second per GiB. A heap is large if that is a third of the timeout.</summary>
+    /// <summary>
+    /// A blocking collection takes about one second per GiB, and a heap counts as large if that would exceed a third of the election
+    /// timeout.
+    /// </summary>
     private const double LargeBytesPerSecond = (1 << 30) / 3.0;
 
     /// <summary>Heartbeats alone allocate less than this between two checks.</summary>
@@ -18,13 +23,15 @@ internal sealed class BackgroundCollections(TimeSpan electionTimeout)
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_longestGap = TimeSpan.FromSeconds(16);
 
-    /// <summary>An idle node stops after this time, because these collections cost processor time.</summary>
+    /// <summary>The extra collections stop when the node has been idle for this long, because they cost CPU time.</summary>
     private static readonly TimeSpan s_longestIdleTime = TimeSpan.FromMinutes(2);
 
     private (long Number, TimeSpan SeenAt) _collection;
     private (long AllocatedBytes, TimeSpan BusyAt) _load;
 
-    /// <summary>Returns null if the runtime has no background collections, or keeps its threads.</summary>
+    /// <summary>
+    /// Starts the periodic check. Returns null if concurrent GC is disabled, or with the server GC, which keeps its threads.
+    /// </summary>
     public static IDisposable? Start(TimeSpan electionTimeout)
     {
         if (GCSettings.LatencyMode == GCLatencyMode.Batch) return null;

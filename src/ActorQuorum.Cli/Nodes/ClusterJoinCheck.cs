@@ -7,7 +7,10 @@ using ActorQuorum.Joining;
 
 namespace ActorQuorum.Cli.Nodes;
 
-/// <summary>Prepares a node's join before its ports are checked, and reports a failure with the right exit code.</summary>
+/// <summary>
+/// Runs before a node starts. If the node has join addresses, it prepares joining the existing cluster, and translates a failure into the
+/// right exit code.
+/// </summary>
 internal static class ClusterJoinCheck
 {
     /// <exception cref="CommandFailedException">The node cannot join.</exception>

@@ -3,11 +3,12 @@ using System.Runtime.InteropServices;
 
 namespace ActorQuorum.Cli.Nodes;
 
-/// <summary>
-/// Lets requests go before the runtime's optimizing compiler, on Linux. Under its first load, a node recompiles thousands of methods twice,
-/// which takes several seconds of a core. With a lower priority, the compiler mostly uses the time in which the node waits for its disk and
-/// its peers. This pays only if the code is precompiled, because unoptimized code is too slow to keep.
-/// </summary>
+/// <summary>Lowers the priority of the tiered JIT compiler's background thread on Linux, so that requests run first.</summary>
+/// <remarks>
+/// Under its first load, a node recompiles thousands of methods twice, which takes several seconds of CPU time. At a lower priority, the
+/// compiler mostly runs while the node waits for its disk and its peers. This is done only in precompiled (ReadyToRun) builds, because
+/// unoptimized code is too slow to run for longer.
+/// </remarks>
 internal static partial class CompilerPriority
 {
     /// <summary>The compiler still gets a tenth of a busy core, so it always finishes.</summary>
@@ -19,10 +20,10 @@ internal static partial class CompilerPriority
     // Linux keeps only the first 15 characters of a thread's name.
     private const string ThreadName = ".NET Tiered Com";
 
-    /// <summary>A period with more compiled methods than this is a burst.</summary>
+    /// <summary>The compiler thread is looked for only after a period in which more methods than this were compiled.</summary>
     private const int BurstMethods = 20;
 
-    /// <summary>The runtime ends the thread when it is idle, and starts another one later.</summary>
+    /// <summary>The check is periodic, because the runtime ends an idle compiler thread and later starts a new one.</summary>
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(500);
 
     public static IDisposable? Start()
@@ -38,7 +39,7 @@ internal static partial class CompilerPriority
             null, TimeSpan.Zero, s_period);
     }
 
-    /// <summary>Lowers the priority of the threads with the given name. A refusal by the system is ignored.</summary>
+    /// <summary>Lowers the priority of the threads with the given name. Failures are ignored.</summary>
     public static void Lower(string threadName)
     {
         try

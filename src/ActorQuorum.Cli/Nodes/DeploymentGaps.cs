@@ -9,17 +9,20 @@ using Akka.Configuration;
 namespace ActorQuorum.Cli.Nodes;
 
 /// <summary>
-/// Finds what a deployment can still supply: certificates, scripts, and TLS for peers. By default, these gaps are only warnings, because
-/// scripts check files that are meant for other machines.
+/// Lets <c>aq config check</c> validate a configuration that is meant for another machine. Missing certificate files, missing scripts and
+/// peer connections without TLS become warnings instead of errors, because the deployment may still supply them. <c>--strict</c> skips this
+/// class.
 /// </summary>
 internal static class DeploymentGaps
 {
     private static readonly string[] s_peerFiles = ["certificate.path", "certificate.key", "authority.path", "revocation-list"];
 
-    /// <summary>These settings are refused without TLS.</summary>
+    /// <summary>These settings are invalid without TLS, so they must be cleared when TLS is turned off.</summary>
     private static readonly string[] s_peerRules = ["min-version", "cipher-suites", "allowed-common-names", "allowed-hostnames"];
 
-    /// <summary>Adds a warning for each gap, and returns settings that can be checked despite them.</summary>
+    /// <summary>
+    /// Adds a warning for each gap, and returns the settings with the affected features turned off, so that the rest can be validated.
+    /// </summary>
     public static NodeOptions Excuse(NodeOptions options, List<string> warnings)
     {
         var tls = options.Server.Tls;
@@ -50,7 +53,10 @@ internal static class DeploymentGaps
         return options with { HasInsecurePeers = true };
     }
 
-    /// <summary>Names are not resolved, because the configuration may be meant for another machine.</summary>
+    /// <summary>
+    /// Returns the peer address if it is neither loopback nor protected by TLS, and otherwise null. Host names are not resolved, because
+    /// the configuration may be meant for another machine.
+    /// </summary>
     private static string? FindOpenPeerAddress(NodeOptions options)
     {
         var address = options.Election.Protocol == ElectionProtocol.Constant

@@ -15,11 +15,11 @@ internal sealed class IdleMemory : IDisposable
     // Larger heaps are not compacted, because the GC pause could be long enough to trigger an election.
     private const long MaxCompactedHeapBytes = 32 << 20;
 
-    // Large arrays, such as the blocks of the cache, take little time to collect.
+    // The large object heap counts for only a quarter, because large arrays such as cache blocks take little time to collect.
     private const int LargeArrayDiscount = 4;
     private const int LargeObjectHeap = 3;
 
-    // A heap of up to this size may be mostly garbage. A background collection finds out.
+    // A heap of up to this size may be mostly garbage, so a background collection checks whether it is small enough to compact.
     private const long MaxExaminedHeapBytes = 256 << 20;
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);

@@ -6,7 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Cli.Nodes;
 
-/// <summary>Starts and stops a node together with its client-facing server.</summary>
+/// <summary>
+/// Starts and gracefully stops a Raft node together with its etcd-compatible server, inside the <c>aq</c> process. It also enables the GC
+/// and JIT tuning that only a dedicated process may apply.
+/// </summary>
 internal sealed class NodeProcess : IAsyncDisposable
 {
     /// <summary>The start of the log line that scripts wait for.</summary>
@@ -39,7 +42,8 @@ internal sealed class NodeProcess : IAsyncDisposable
     public static async Task<NodeProcess> StartAsync(
         NodeOptions options, ILoggerFactory loggers, ServiceManager service, CancellationToken cancellationToken)
     {
-        // A joining node can become a voter before its server starts. If it then exited, a cluster of two would lose its quorum.
+        // Check the server's settings first. A joining node can become a voter before its server starts, and if it then exited, a cluster
+        // of two would lose its quorum.
         if (options.Join is not null) await EtcdServer.CheckAsync(options, loggers, cancellationToken);
         var node = await OpenAsync(options, loggers, service, cancellationToken);
         try
@@ -54,7 +58,9 @@ internal sealed class NodeProcess : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits for a long replay, and then logs the addresses. Returns false if the node stops or is asked to stop first.</summary>
+    /// <summary>
+    /// Waits until the node has replayed its log, and then logs its addresses. Returns false if the node stops or is asked to stop first.
+    /// </summary>
     public async Task<bool> WaitUntilServingAsync(NodeOptions options, ServiceManager service, Task stopRequested)
     {
         if (!_node.Replayed.IsCompleted)
@@ -84,7 +90,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     /// Stops the node without removing it from the cluster. After the drain, it waits up to <see cref="StopTimeout"/>, or longer if a
     /// role script is still running.
     /// </summary>
-    /// <param name="request">Whether to drain the requests and hand over leadership first.</param>
+    /// <param name="request">Whether to drain the requests and transfer leadership first.</param>
     /// <param name="requestedAgain">Completes on a second stop request, such as another Ctrl-C, which cuts the wait short.</param>
     public async Task StopAsync(StopRequest request, Task requestedAgain)
     {
@@ -111,7 +117,9 @@ internal sealed class NodeProcess : IAsyncDisposable
         await _node.DisposeAsync();
     }
 
-    /// <summary>If loading the data takes long, a provisional server answers the probes and tells clients the progress.</summary>
+    /// <summary>
+    /// Opens the node. If loading its data takes long, a temporary server responds to health probes and reports the progress to clients.
+    /// </summary>
     private static async Task<QuorumNode> OpenAsync(
         NodeOptions options, ILoggerFactory loggers, ServiceManager service, CancellationToken cancellationToken)
     {
@@ -147,7 +155,10 @@ internal sealed class NodeProcess : IAsyncDisposable
         return true;
     }
 
-    /// <summary>The hand-over comes last, because another stopping member can make this node the leader while it drains.</summary>
+    /// <summary>
+    /// Drains the server's requests, and then transfers leadership. The transfer comes last, because another stopping member can make this
+    /// node the leader while it drains.
+    /// </summary>
     private async Task DrainAsync(Task requestedAgain)
     {
         _logger.LogInformation("shutdown requested");

@@ -7,7 +7,10 @@ using Serilog.Extensions.Logging;
 
 namespace ActorQuorum.Cli.Nodes;
 
-/// <summary>Runs a Raft node until it is asked to stop, or fails.</summary>
+/// <summary>
+/// The main routine of <c>aq run</c> and <c>aq etcd</c>: sets up logging and signal handling, and runs a Raft node until it is asked to
+/// stop or fails.
+/// </summary>
 internal static class RaftRun
 {
     /// <returns>The exit code of the process.</returns>

@@ -16,12 +16,14 @@ internal sealed class ServiceManager
     public bool IsListening => _notifier.IsEnabled;
 
     /// <summary>
-    /// Reports that the node serves clients, or cannot do so without other members. This must not wait for a quorum, because
-    /// <c>systemctl start</c> would then block on the first member.
+    /// Reports that the node has started. This must not wait for a quorum, because <c>systemctl start</c> would then block on the first
+    /// member.
     /// </summary>
     public void ReportReady() => Report(_progress is null ? ServiceState.Ready : new($"{ServiceState.Ready}\nSTATUS="));
 
-    /// <summary>Shows the progress in <c>systemctl status</c>. While it changes, the start does not time out.</summary>
+    /// <summary>
+    /// Shows the startup progress in <c>systemctl status</c>. Each change of the text also extends systemd's start timeout.
+    /// </summary>
     public void ReportProgress(string progress)
     {
         const long ExtensionMicroseconds = 120_000_000;

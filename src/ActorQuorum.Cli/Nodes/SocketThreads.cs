@@ -5,15 +5,18 @@ using ActorQuorum.Platform.Threads;
 namespace ActorQuorum.Cli.Nodes;
 
 /// <summary>
-/// Lets the threads that poll the sockets handle a member's message themselves, which saves waking the thread pool for each one. Code that
-/// continues after a socket operation must then not block, or loop without a limit. So only <c>aq</c> does this, and only for a node.
+/// Enables .NET's inline socket completions on Linux, so that a peer's message is handled on the epoll thread without waking the thread
+/// pool. Continuations of socket operations must then never block or loop without a limit, so only <c>aq</c> enables this, and only when it
+/// runs a node.
 /// </summary>
 internal static class SocketThreads
 {
     private const string Inline = PollingThread.InlineVariable;
     private const string Count = "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT";
 
-    /// <summary>Call this before the first socket is used. It does nothing if the operator has set one of the variables.</summary>
+    /// <summary>
+    /// Call this before the first socket is used. It does nothing if the operator has set either of the two environment variables.
+    /// </summary>
     public static void HandleInline()
     {
         if (!OperatingSystem.IsLinux()) return;
@@ -22,7 +25,7 @@ internal static class SocketThreads
         Environment.SetEnvironmentVariable(Count, Math.Clamp(Environment.ProcessorCount / 2, 1, 8).ToString(CultureInfo.InvariantCulture));
         try
         {
-            // The runtime reads the variables once, for the first socket.
+            // The runtime reads these environment variables once, when the first socket is created.
             using var first = new Socket(SocketType.Stream, ProtocolType.Tcp);
             PollingThread.IsInUse = true;
         }

@@ -13,10 +13,12 @@ using Serilog.Extensions.Logging;
 
 namespace ActorQuorum.Cli.Nodes;
 
-/// <summary>Runs the steps of a node's start that need neither a port nor the data directory.</summary>
+/// <summary>
+/// A dry run of a node's startup for <c>aq config check</c>. It performs all validation that needs neither a port nor the data directory.
+/// </summary>
 internal static class StartCheck
 {
-    /// <summary>Returns the reasons why <c>aq run</c> would refuse these settings.</summary>
+    /// <summary>Returns the reasons why <c>aq run</c> would reject these settings.</summary>
     public static async Task<List<string>> FindProblemsAsync(NodeOptions options)
     {
         using var loggers = new SerilogLoggerFactory(Serilog.Core.Logger.None);
@@ -41,7 +43,10 @@ internal static class StartCheck
         return problems;
     }
 
-    /// <summary>Returns the faults that a node would report after its start. Call this only if there is no other problem.</summary>
+    /// <summary>
+    /// Returns the TLS problems that a node would report after its start, such as expired certificates. Call this only if
+    /// <see cref="FindProblemsAsync"/> found nothing.
+    /// </summary>
     public static IEnumerable<string> FindTlsFaults(NodeOptions options)
     {
         var peer = options.Members.FirstOrDefault(member => member.Name == options.Name)?.PeerAddress;
@@ -78,7 +83,7 @@ internal static class StartCheck
         }
     }
 
-    /// <summary>In a real start, the operating system refuses the second listener.</summary>
+    /// <summary>Finds listeners that share a port, which would make a real start fail.</summary>
     private static IEnumerable<string> FindSharedPorts(NodeOptions options, HostAndPort peer)
     {
         var server = options.Server;
@@ -93,7 +98,7 @@ internal static class StartCheck
         }
     }
 
-    /// <summary>Unlike Linux, other systems can let a wildcard share its port with a specific address.</summary>
+    /// <summary>Whether two listeners conflict. A wildcard address conflicts with a specific address only on Linux.</summary>
     private static bool Overlap(HostAndPort one, HostAndPort other) =>
         one.Port != 0 && one.Port == other.Port && one.HasIPv6 == other.HasIPv6
         && (one.Host == other.Host || (OperatingSystem.IsLinux() && (one.HasWildcard || other.HasWildcard)));

@@ -2,16 +2,19 @@ using System.Runtime.InteropServices;
 
 namespace ActorQuorum.Cli.Nodes;
 
+/// <summary>How a node process was asked to stop, which determines how graceful the shutdown is.</summary>
 internal enum StopRequest
 {
     /// <summary>The whole local cluster is stopping.</summary>
     Immediate,
 
-    /// <summary>Ctrl-C, SIGTERM or SIGHUP. A Raft node hands over leadership, and a constant-election node stops immediately.</summary>
+    /// <summary>
+    /// Ctrl-C, SIGTERM or SIGHUP. A Raft node transfers leadership first, and a node of the broadcast election stops immediately.
+    /// </summary>
     Signal,
 
     /// <summary>
-    /// Requested with <c>q</c>. Before it stops, a Raft node hands over leadership, and a constant-election node notifies its peers.
+    /// Requested with <c>q</c>. Before it stops, a Raft node transfers leadership, and a node of the broadcast election notifies its peers.
     /// </summary>
     HandOver,
 }

@@ -8,7 +8,10 @@ using Serilog.Extensions.Logging;
 
 namespace ActorQuorum.Cli.Nodes;
 
-/// <summary>Runs one node of the constant election.</summary>
+/// <summary>
+/// The main routine of <c>aq vote</c>: runs one node of the broadcast election, in which nodes discover each other by UDP and elect a
+/// master without Raft. <c>aq run</c> also uses it when that protocol is configured.
+/// </summary>
 internal sealed class VotingProcess
 {
     /// <summary>How long to wait for a graceful stop. If it takes longer, the other nodes consider this node lost.</summary>
@@ -54,7 +57,7 @@ internal sealed class VotingProcess
         return await new VotingProcess(node, loggers.CreateLogger<VotingProcess>()).ServeAsync(stop, service);
     }
 
-    /// <summary>Removes the name of the parameter, which means nothing to users.</summary>
+    /// <summary>Returns the exception's message without the parameter name, which means nothing to users.</summary>
     public static string GetMessage(ArgumentException error) =>
         error.Message.Replace($" (Parameter '{error.ParamName}')", "", StringComparison.Ordinal);
 

@@ -7,7 +7,9 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Cli.Nodes;
 
-/// <summary>Runs a node for the service manager of Windows (docs/operate/windows.md).</summary>
+/// <summary>
+/// Hosts an <c>aq</c> command as a Windows service, and relays the service manager's stop request (see docs/operate/windows.md).
+/// </summary>
 internal static class WindowsService
 {
     /// <summary>How long a stop may take, with the drain and the role scripts.</summary>
@@ -23,7 +25,7 @@ internal static class WindowsService
     [SupportedOSPlatform("windows")]
     public static async Task<int> RunAsync(Func<Task<int>> command)
     {
-        // A service starts in the system's folder, where no data belongs.
+        // A service starts in the Windows system folder, where relative data paths must not end up.
         Environment.CurrentDirectory = AppContext.BaseDirectory;
         var builder = Host.CreateEmptyApplicationBuilder(new() { ApplicationName = "ActorQuorum" });
         builder.Services.AddWindowsService().Configure<HostOptions>(options => options.ShutdownTimeout = s_stopTimeout);

@@ -8,9 +8,16 @@ using Grpc.Core;
 namespace ActorQuorum.Cli.Offline;
 
 /// <summary>
-/// Chooses the node for a backup. Those that have all acknowledged writes come first. Any other is used with a warning, because it may be
-/// all that is left of a cluster. Among those, the highest revision comes first.
+/// Chooses the node from which a backup is downloaded, and fails over to the next one. A stale node is the last resort, because it may be
+/// all that is left of a cluster.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Try the nodes that a linearizable read proves to be up to date.</item>
+/// <item>Otherwise try the possibly stale nodes with the highest revision, and print a warning.</item>
+/// <item>If those fail, try the rest.</item>
+/// </list>
+/// </remarks>
 internal sealed class BackupSources(Session session, TimeSpan timeout, CancellationToken cancellationToken)
 {
     private readonly Dictionary<Endpoint, CallFailedException> _failedDownloads = [];
@@ -49,7 +56,7 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
 
     private async Task<T> AskAsync<T>(Endpoint endpoint, Func<Endpoint, Task<T>> download, bool acceptsOld)
     {
-        // No node is asked twice, because a download can be large.
+        // Do not repeat a failed download from the same node, because a snapshot can be large.
         if (acceptsOld && _hasPassedOver && _failedDownloads.TryGetValue(endpoint, out var earlier)) throw earlier;
         if (acceptsOld && _revisions.TryGetValue(endpoint, out var revision) && revision < _revisions.Values.Max())
             throw TryAnother(endpoint, "another member has newer data");
@@ -78,7 +85,10 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
         }
     }
 
-    /// <summary>Each endpoint gets the whole timeout, so that one that hangs does not use up the time of the others.</summary>
+    /// <summary>
+    /// Lets the session verify and admit an endpoint. Each endpoint gets the whole timeout, so that a hung one does not use up the time of
+    /// the others.
+    /// </summary>
     private async Task AdmitAsync(Endpoint endpoint)
     {
         try
@@ -102,11 +112,14 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
         }
         catch (CallFailedException)
         {
-            // A slow node may still have the newest data, so it keeps its turn.
+            // A slow node may still have the newest data, so it remains eligible.
         }
     }
 
-    /// <summary>The list of alarms is a linearizable read that needs no key, and works at an administrative address.</summary>
+    /// <summary>
+    /// Whether the node can serve a linearizable read. Listing the alarms is such a read, needs no key, and also works at an administrative
+    /// address.
+    /// </summary>
     private async Task<bool> IsCurrentAsync(Endpoint endpoint)
     {
         try
@@ -117,7 +130,7 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
         }
         catch (CallFailedException e) when (endpoint.Login is not null && EtcdErrors.NeedsLogin(e.Message))
         {
-            // The session then logs in again.
+            // Rethrow, so that the session logs in again.
             throw;
         }
         catch (CallFailedException e) when (e.Failure != CallFailure.NotSent || e.Status?.StatusCode == StatusCode.DeadlineExceeded)

@@ -7,7 +7,10 @@ using ActorQuorum.Configuration.Sources;
 
 namespace ActorQuorum.Cli.Offline;
 
-/// <summary>The options of <c>etcdutl snapshot restore</c> that describe the new cluster, in place of a configuration.</summary>
+/// <summary>
+/// The options that <c>aq snapshot restore</c> shares with <c>etcdutl snapshot restore</c>, such as <c>--initial-cluster</c>. They describe
+/// the new cluster instead of a configuration file.
+/// </summary>
 internal sealed class EtcdRestoreFlags
 {
     private readonly Option<string?> _cluster = new("--initial-cluster")
@@ -75,7 +78,10 @@ internal sealed class EtcdRestoreFlags
         return ReadLimits(sources, name) with { Name = name, ClusterName = token, Members = members };
     }
 
-    /// <summary>Reads the directory and the limits from variables and <c>--set</c>. The reader needs a node, so it gets a dummy.</summary>
+    /// <summary>
+    /// Reads the data directory and the limits from environment variables and <c>--set</c>. Placeholder members are supplied, because the
+    /// settings reader requires a complete node.
+    /// </summary>
     private static NodeOptions ReadLimits(SettingSources sources, string name)
     {
         (string Key, string Value)[] node =

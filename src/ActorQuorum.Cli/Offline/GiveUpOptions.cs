@@ -5,7 +5,10 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Cli.Offline;
 
-/// <summary>The options with which <c>solo</c> and <c>recover</c> continue without damaged values and keys.</summary>
+/// <summary>
+/// The options <c>--give-up</c> and <c>--give-up-all</c> of <c>aq solo</c> and <c>aq recover</c>. A node that continues alone cannot repair
+/// corrupt data from other members, so the operator must explicitly agree to discard the affected keys.
+/// </summary>
 internal sealed class GiveUpOptions
 {
     private const int MaxNamedInAdvice = 5;
@@ -28,8 +31,8 @@ internal sealed class GiveUpOptions
 
     public bool IsUsed(ParseResult parsed) => parsed.GetValue(_all) || parsed.GetValue(_keys) is [_, ..];
 
-    /// <summary>Prints the keys whose values are damaged, and returns them.</summary>
-    /// <exception cref="CommandFailedException">The operator has not given up all of them, or has named an intact one.</exception>
+    /// <summary>Prints the keys whose values are corrupt, and returns them for discarding.</summary>
+    /// <exception cref="CommandFailedException">The options do not cover all corrupt keys, or name an intact key.</exception>
     public List<LostKey> Choose(ParseResult parsed, OfflineNodeStore.StoredState state, string nodeName)
     {
         var (lost, names) = (state.FindLostKeys(), (parsed.GetValue(_keys) ?? []).ToHashSet(StringComparer.Ordinal));

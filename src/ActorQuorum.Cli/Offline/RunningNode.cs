@@ -13,7 +13,9 @@ using ActorQuorum.Server.Solo.Wire;
 
 namespace ActorQuorum.Cli.Offline;
 
-/// <summary>Sends solo and reset requests to a running node, whose data directory is locked and cannot be changed directly.</summary>
+/// <summary>
+/// Performs <c>aq solo</c> and <c>aq reset</c> by calling the running node, whose data directory is locked and cannot be changed directly.
+/// </summary>
 internal sealed class RunningNode : IDisposable
 {
     /// <summary>The timeout for solo and reset requests. It is long because the node may have to write a large log and snapshot.</summary>
@@ -40,7 +42,7 @@ internal sealed class RunningNode : IDisposable
 
     private SoloRequest Request => new() { ClusterId = _identity.ClusterId, MemberId = _identity.Member.Value };
 
-    /// <exception cref="CommandFailedException">The node does not answer, or another node answers.</exception>
+    /// <exception cref="CommandFailedException">The node does not respond, or a different node responds at its address.</exception>
     public async Task<DumpResponse> GetDumpAsync()
     {
         var dump = await CallAsync(() => _endpoint.CallAsync((node, options) => node.Debug.DumpAsync(new(), options), DumpTimeout));
@@ -52,11 +54,11 @@ internal sealed class RunningNode : IDisposable
                 + $"{dump.Name} of cluster {dump.Header.ClusterId:x16}. Nothing was changed."));
     }
 
-    /// <exception cref="CommandFailedException">The node refuses, or its answer is lost.</exception>
+    /// <exception cref="CommandFailedException">The node rejected the request, or its response was lost.</exception>
     public Task<SoloResponse> MakeSoloAsync() =>
         CallAsync(() => _endpoint.CallAsync((node, options) => node.Solo.MakeSoloAsync(Request, options), Timeout));
 
-    /// <exception cref="CommandFailedException">The node refuses, or its answer is lost.</exception>
+    /// <exception cref="CommandFailedException">The node rejected the request, or its response was lost.</exception>
     public Task<SoloResponse> ResetAsync() =>
         CallAsync(() => _endpoint.CallAsync((node, options) => node.Solo.ResetAsync(Request, options), Timeout));
 

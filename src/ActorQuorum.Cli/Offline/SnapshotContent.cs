@@ -12,8 +12,8 @@ internal sealed record SnapshotContent(SnapshotHeader Head, long Revision, long 
     /// <summary>The directory of the value files. Null if the file contains all its values.</summary>
     public string? ValueDirectory { get; private init; }
 
-    /// <exception cref="SnapshotDamagedException">The snapshot is damaged.</exception>
-    /// <exception cref="SnapshotRefusedException">The snapshot refers to value files that are missing or damaged.</exception>
+    /// <exception cref="SnapshotDamagedException">The snapshot is corrupt.</exception>
+    /// <exception cref="SnapshotRefusedException">The snapshot refers to value files that are missing or corrupt.</exception>
     public static SnapshotContent ReadAndVerify(string path)
     {
         var file = LocalFile.OpenRead(path);

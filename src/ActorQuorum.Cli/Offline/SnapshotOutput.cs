@@ -5,8 +5,8 @@ using Microsoft.Win32.SafeHandles;
 namespace ActorQuorum.Cli.Offline;
 
 /// <summary>
-/// Passes a snapshot to standard output. It holds back the hash at the end until it has verified it, so a damaged snapshot is never
-/// complete.
+/// Streams a snapshot to standard output for <c>aq snapshot save -</c>. The trailing SHA-256 hash is held back until it has been verified,
+/// so that the output of a corrupt download never looks complete.
 /// </summary>
 internal sealed class SnapshotOutput : IDisposable
 {
@@ -46,7 +46,10 @@ internal sealed class SnapshotOutput : IDisposable
         _output.Dispose();
     }
 
-    /// <summary>On Unix, the console's stream ignores a closed pipe, and a file stream does not move a file's shared offset.</summary>
+    /// <summary>
+    /// Opens standard output. On Unix, a pipe needs a FileStream because the console stream ignores a closed pipe, whereas a file needs the
+    /// console stream because a FileStream does not advance the shared file offset.
+    /// </summary>
     private static Stream Open()
     {
         if (OperatingSystem.IsWindows()) return Console.OpenStandardOutput();

@@ -57,7 +57,7 @@ internal sealed class SnapshotSummary
             ExitCode.Failed, $"{path} is a directory. Name a snapshot file, or member/snap/db in the data directory of a stopped etcd.")
         : LocalFile.OpenRead(path);
 
-    /// <exception cref="IOException">The snapshot is damaged, or cannot be used.</exception>
+    /// <exception cref="IOException">The snapshot is corrupt, or cannot be used.</exception>
     public static SnapshotSummary ReadAndVerify(string path, bool skipsHashCheck = false)
     {
         using var file = Open(path);

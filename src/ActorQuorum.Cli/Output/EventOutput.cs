@@ -10,11 +10,14 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>Writes each event of a journal on one line.</summary>
+/// <summary>
+/// Writes Akka.Persistence events one per line, as text or JSON, for <c>aq journal show</c> and <c>aq journal export</c>.
+/// <see cref="EventFile"/> reads the JSON form.
+/// </summary>
 /// <param name="output">A buffered stream.</param>
-/// <param name="format">The format. A table has the plain lines, with payloads cut short.</param>
-/// <param name="hasOffsets">False for the events of a persistence id.</param>
-/// <param name="isExact">Whether a JSON payload is also written as its stored bytes.</param>
+/// <param name="format">The output format. The table format prints the plain lines with truncated payloads.</param>
+/// <param name="hasOffsets">Whether to print each event's journal offset. A query by persistence ID has none.</param>
+/// <param name="isExact">Whether a JSON payload is also written as its exact bytes in Base64.</param>
 internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOffsets, bool isExact = false)
 {
     private const int ShortLength = 60;
@@ -41,7 +44,7 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
         output.WriteByte((byte)'\n');
     }
 
-    /// <summary>Writes a line of an export. Only the lines that are no events have a <c>kind</c>.</summary>
+    /// <summary>Writes one line of an export. Every item except an event has a <c>kind</c> property.</summary>
     public void Write(ExportItem item)
     {
         if (item is ExportedEvent next)
@@ -111,7 +114,7 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
     {
         var (_, id, stored) = found;
 
-        // JavaScript and jq would round the number.
+        // The offset is a string, because JavaScript and jq would round a number of this size.
         if (hasOffsets && found.Offset != FoundEvent.NoOffset) json.WriteString("offset", found.OffsetText);
         json.WriteString("persistence_id", id);
         json.WriteNumber("sequence_nr", stored.SequenceNr);

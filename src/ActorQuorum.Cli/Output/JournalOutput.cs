@@ -4,7 +4,10 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>Prints the persistence ids, the sizes and the clusters of a journal.</summary>
+/// <summary>
+/// Prints the results of the <c>aq journal</c> subcommands in the chosen output format: persistence IDs, sizes, clusters, exports and
+/// erasures.
+/// </summary>
 internal static class JournalOutput
 {
     public static void Print(IdSummary id, OutputFormat format)
@@ -97,7 +100,9 @@ internal static class JournalOutput
         }));
     }
 
-    /// <summary>Prints the cluster that takes an id's writes, and the earlier ones.</summary>
+    /// <summary>
+    /// Prints the cluster that currently stores new events of a persistence ID, followed by the clusters that stored them earlier.
+    /// </summary>
     public static void PrintChain(string persistenceId, List<string> chain, OutputFormat format)
     {
         var slice = SliceRange.GetSlice(persistenceId);

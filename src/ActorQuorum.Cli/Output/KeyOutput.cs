@@ -5,7 +5,10 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>Prints responses from the KV service.</summary>
+/// <summary>
+/// Prints the responses of <c>aq put</c>, <c>get</c>, <c>del</c>, <c>txn</c> and <c>compact</c> in the chosen output format. Each method
+/// returns the command's exit code.
+/// </summary>
 internal sealed class KeyOutput(OutputFormat format, Keyspace keys)
 {
     public int Print(PutResponse answer) => format switch

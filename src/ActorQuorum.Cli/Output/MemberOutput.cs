@@ -4,6 +4,7 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 
+/// <summary>Prints a list of cluster members in the chosen output format, for <c>aq members</c> and <c>aq member</c>.</summary>
 internal static class MemberOutput
 {
     public static void Print(IEnumerable<Member> members, OutputFormat format)

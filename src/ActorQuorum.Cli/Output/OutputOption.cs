@@ -2,6 +2,9 @@ using System.CommandLine;
 
 namespace ActorQuorum.Cli.Output;
 
+/// <summary>
+/// The <c>--output</c> option, which selects a command's <see cref="OutputFormat"/>. It also accepts etcdctl's name, <c>--write-out</c>.
+/// </summary>
 internal sealed class OutputOption
 {
     private readonly OutputFormat _defaultFormat;

@@ -4,10 +4,15 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>Shows the problems that members report. etcd and releases before 0.7.0 report none.</summary>
+/// <summary>
+/// Merges and formats the problems in members' status responses, for <c>aq status</c> and <c>aq doctor</c>. A problem is a named condition
+/// with a remedy, such as a slow disk. etcd and releases before 0.7.0 report none.
+/// </summary>
 internal static class ProblemOutput
 {
-    /// <summary>Returns each problem once. Members repeat each other's problems, but a member's own report is the newest.</summary>
+    /// <summary>
+    /// Returns each problem once. Members also relay each other's problems, so a member's own report is preferred as the most recent.
+    /// </summary>
     public static StatusProblem[] Merge(IEnumerable<StatusResponse> statuses)
     {
         var all = statuses.ToList();
@@ -21,7 +26,10 @@ internal static class ProblemOutput
         ];
     }
 
-    /// <summary>Prefers the leader's count. Returns null for etcd and for releases before 0.12.0.</summary>
+    /// <summary>
+    /// Describes how many more voters can fail without losing the quorum, preferring the leader's count. Returns null for etcd and for
+    /// releases before 0.12.0.
+    /// </summary>
     public static string? DescribeSpareVoters(IEnumerable<StatusResponse> statuses) =>
         statuses.Where(status => status.HasSpareVoters).MaxBy(status => status.Leader == status.Header.MemberId) is { } best
             ? $"voters that may fail: {best.SpareVoters}"

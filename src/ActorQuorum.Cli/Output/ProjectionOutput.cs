@@ -7,7 +7,10 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>Prints the projections of a journal.</summary>
+/// <summary>
+/// Prints the state, lag and latest problem of each projection (an event handler that builds a read model), for <c>aq journal
+/// projections</c>.
+/// </summary>
 internal static class ProjectionOutput
 {
     public static void Print(List<ProjectionReport> reports, OutputFormat format)
@@ -42,6 +45,7 @@ internal static class ProjectionOutput
             TerminalText.WriteLine($"{row.Name}: {row.Problem!.ReplaceLineEndings(" ")}");
     }
 
+    /// <summary>Warns if deleted events of a persistence ID are still retained for a projection that has not handled them.</summary>
     public static async Task WarnOfCopiesAsync(JournalRouter router, string persistenceId)
     {
         foreach (var name in await KeptEvents.ListWaitingAsync(router, persistenceId, default))
@@ -62,7 +66,7 @@ internal static class ProjectionOutput
         if (report.Next is { } failing && reported?.Contains($"offset {failing.Offset}:", StringComparison.Ordinal) == true)
             reported += $" That offset is event {failing.Event.SequenceNr} of '{failing.PersistenceId}'.";
 
-        // The programs can know of a restore too.
+        // For a projection that the operator stopped, prefer the application's own report, which may mention a restore.
         var problem = first is { Halt: Halt.ByOperator, IsIdle: true } ? reported ?? halt : halt ?? reported;
         if (remedies.FindDefects(all) is { } defects) problem = $"{defects} {problem}".TrimEnd();
         var state = first.Halt == Halt.Removed ? "removed"

@@ -2,7 +2,10 @@ using System.Globalization;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>etcd's status has no field for alarms, but lists them among its errors, as in <c>memberID:42 alarm:NOSPACE</c>.</summary>
+/// <summary>
+/// An active alarm, parsed from a status response. etcd's status has no field for alarms, but lists them among its errors, as in
+/// <c>memberID:42 alarm:NOSPACE</c>.
+/// </summary>
 /// <param name="Name">The kind of alarm.</param>
 /// <param name="MemberId">The member with the problem, or zero.</param>
 internal sealed record ReportedAlarm(string Name, ulong MemberId)
@@ -10,7 +13,7 @@ internal sealed record ReportedAlarm(string Name, ulong MemberId)
     private const string NameMark = "alarm:";
     private const string MemberMark = "memberID:";
 
-    /// <summary>Returns null for any other error.</summary>
+    /// <summary>Parses an entry of the status errors. Returns null if it is not an alarm.</summary>
     public static ReportedAlarm? Parse(string error)
     {
         var start = error.IndexOf(NameMark, StringComparison.Ordinal);

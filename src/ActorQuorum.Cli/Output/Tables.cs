@@ -4,6 +4,7 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 
+/// <summary>Creates and prints Spectre.Console tables in the style that all <c>aq</c> commands share.</summary>
 internal static class Tables
 {
     // The console width for redirected output. It is wide enough that rows do not wrap, so scripts can parse them.

@@ -3,7 +3,7 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>Prints events as they arrive.</summary>
+/// <summary>Prints the events of <c>aq watch</c> in the chosen output format as they arrive.</summary>
 internal sealed class WatchOutput(OutputFormat format, Keyspace keys)
 {
     public void Print(WatchResponse response)

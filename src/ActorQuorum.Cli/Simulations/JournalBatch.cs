@@ -4,7 +4,10 @@ using ActorQuorum.Proofs.JournalOperators;
 
 namespace ActorQuorum.Cli.Simulations;
 
-/// <summary>Runs the seeds of a journal on several clusters, and prints the totals.</summary>
+/// <summary>
+/// <c>aq simulate --runs journal</c>: simulates an Akka.Persistence journal that is sharded over several clusters, and prints the totals.
+/// Each seed runs two scenarios: one with operator mistakes, and one in which clusters are added.
+/// </summary>
 internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSweep(seeds)
 {
     private static readonly TimeSpan s_duration = TimeSpan.FromSeconds(15);

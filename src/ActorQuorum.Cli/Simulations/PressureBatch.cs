@@ -4,7 +4,10 @@ using ActorQuorum.Proofs.Pressure;
 
 namespace ActorQuorum.Cli.Simulations;
 
-/// <summary>Runs the seeds of a Raft cluster under pressure, and prints the totals.</summary>
+/// <summary>
+/// <c>aq simulate --runs pressure</c>: simulates, for each seed, a Raft cluster with small disks under a random load that exhausts its
+/// space, and prints the totals.
+/// </summary>
 internal sealed class PressureBatch(TextWriter? trace, SeedRange seeds) : SeedSweep(seeds)
 {
     private readonly Dictionary<PressureEvent, long> _counts = Enum.GetValues<PressureEvent>().ToDictionary(kind => kind, _ => 0L);

@@ -12,7 +12,10 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorQuorum.Cli.Simulations;
 
-/// <summary>A local web server that runs seeds for the replay page, one at a time.</summary>
+/// <summary>
+/// The local web server of <c>aq simulate --view</c>. It serves the browser page that replays a simulation, and runs and records the seeds
+/// that the page requests, one at a time.
+/// </summary>
 internal sealed class ReplayServer : IAsyncDisposable
 {
     /// <summary>A fixed port, so that a shared replay link also works on another computer.</summary>

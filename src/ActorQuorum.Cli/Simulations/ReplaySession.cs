@@ -5,7 +5,10 @@ using ActorQuorum.Cli.Locks;
 
 namespace ActorQuorum.Cli.Simulations;
 
-/// <summary>Serves the replay page until Ctrl-C, and opens it if there is a browser.</summary>
+/// <summary>
+/// Implements <c>aq simulate --view</c>: starts the <see cref="ReplayServer"/>, opens its page in a browser if there is one, and waits for
+/// Ctrl-C.
+/// </summary>
 internal static class ReplaySession
 {
     /// <param name="page">The URL of the page, relative to the server's address.</param>

@@ -6,7 +6,9 @@ using ActorQuorum.TestKit.Faults;
 
 namespace ActorQuorum.Cli.Simulations;
 
-/// <summary>The settings that, together with a seed, fully determine a run. The duration is in virtual time.</summary>
+/// <summary>
+/// The options of <c>aq simulate</c> that, together with a seed, fully determine a simulated Raft run. The duration is in virtual time.
+/// </summary>
 internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
 {
     public const int MaxNodes = 15;

@@ -3,7 +3,7 @@ using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Simulations;
 
-/// <summary>A range of seeds that includes both ends.</summary>
+/// <summary>The inclusive range of random seeds that <c>aq simulate</c> runs.</summary>
 internal readonly record struct SeedRange(ulong First, ulong Last)
 {
     public long Count => (long)(Last - First) + 1;

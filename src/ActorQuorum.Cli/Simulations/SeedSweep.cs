@@ -3,7 +3,8 @@ using ActorQuorum.TestKit;
 namespace ActorQuorum.Cli.Simulations;
 
 /// <summary>
-/// Runs many seeds, one per core at a time, until one fails. Each run uses one thread, so its result depends only on its seed.
+/// The base class of the scenarios of <c>aq simulate</c>. It runs one deterministic simulation per seed, on all cores in parallel, until
+/// one fails. Each run uses one thread, so its result depends only on its seed.
 /// </summary>
 internal abstract class SeedSweep(SeedRange seeds)
 {

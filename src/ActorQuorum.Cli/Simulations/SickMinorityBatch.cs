@@ -3,7 +3,10 @@ using ActorQuorum.Proofs.SickMinorities;
 
 namespace ActorQuorum.Cli.Simulations;
 
-/// <summary>Runs the seeds of a cluster with a sick minority, and prints the totals.</summary>
+/// <summary>
+/// <c>aq simulate --runs sick</c>: simulates, for each seed, a cluster in which a minority of the members has lasting disk faults, and
+/// prints the totals.
+/// </summary>
 internal sealed class SickMinorityBatch(TextWriter? trace, SeedRange seeds) : SeedSweep(seeds)
 {
     private readonly SortedDictionary<Sickness, int> _counts = [];

@@ -4,7 +4,10 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.Cli.Simulations;
 
-/// <summary>Runs the seeds of a Raft cluster, and adds up what they reached.</summary>
+/// <summary>
+/// <c>aq simulate --runs faults</c>: simulates, for each seed, a Raft cluster with random faults, and adds up the coverage counters, such
+/// as elections and log truncations.
+/// </summary>
 internal sealed class SimulationBatch(RunSettings settings, TextWriter? trace, SeedRange seeds) : SeedSweep(seeds)
 {
     private readonly Stopwatch _clock = Stopwatch.StartNew();

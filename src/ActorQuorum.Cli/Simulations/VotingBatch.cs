@@ -4,7 +4,9 @@ using ActorQuorum.TestKit.Voting;
 
 namespace ActorQuorum.Cli.Simulations;
 
-/// <summary>Runs many seeds of the constant election, and prints the totals.</summary>
+/// <summary>
+/// <c>aq simulate --protocol constant</c>: simulates the broadcast election with random faults for each seed, and prints the totals.
+/// </summary>
 internal sealed class VotingBatch(VotingSimulationOptions template, string faults, SeedRange seeds) : SeedSweep(seeds)
 {
     private readonly VotingCoverage _coverage = new();

@@ -10,6 +10,7 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
+/// <summary><c>aq debug</c>: fetches a dump of the internal state of one member or of all members, and prints it.</summary>
 internal static class DebugCommand
 {
     public static Command Build()

@@ -8,6 +8,10 @@ using ActorQuorum.Cli.Output;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
+/// <summary>
+/// <c>aq doctor</c>: collects diagnostics from every member, runs the cluster and journal checks on them, and prints each finding with a
+/// remedy.
+/// </summary>
 internal static class DoctorCommand
 {
     public static Command Build()
@@ -29,7 +33,8 @@ internal static class DoctorCommand
             var members = await new MemberExaminer(etcd, timeout).ExamineAllAsync();
             List<Check> checks = [.. Judge(etcd, members)];
 
-            // Reading the journals through a member that is not ready would only wait for the timeout.
+            // Check the Akka.Persistence journals only if one of the given endpoints is ready, because otherwise the reads would just time
+            // out.
             var given = members.Where(member => etcd.Endpoints.Any(endpoint => endpoint.Address == member.Address));
             if (given.Any(member => member is { Status.Leader: > 0, Readiness: { Failure: null } or { IsUnsupported: true } }))
                 checks.AddRange(await new JournalChecks(etcd, clusters.GetValue(parsed), timeout, Judge).RunAsync());

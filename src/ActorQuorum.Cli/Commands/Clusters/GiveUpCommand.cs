@@ -8,7 +8,10 @@ using ActorQuorum.Server.Solo.Wire;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>give-up</c>: lists the keys whose values no member has any more, or gives them up.</summary>
+/// <summary>
+/// <c>aq give-up</c>: lists or discards lost keys, which are keys whose values are corrupt on every member and therefore cannot be
+/// repaired.
+/// </summary>
 internal static class GiveUpCommand
 {
     public static Command Build()
@@ -44,7 +47,10 @@ internal static class GiveUpCommand
         return command;
     }
 
-    /// <summary>Each member knows only the damage that it has found itself, so this asks the endpoints until one has lost keys.</summary>
+    /// <summary>
+    /// Sends the request to each endpoint until one reports lost keys, because a member knows only about the corruption that it has
+    /// detected itself.
+    /// </summary>
     private static async Task RunAsync(EtcdClient etcd, GiveUpRequest request, TimeSpan timeout, OutputFormat format)
     {
         var (isListing, found, failures) = (!request.All && request.Keys.Count == 0, new List<string>(), new List<string>());

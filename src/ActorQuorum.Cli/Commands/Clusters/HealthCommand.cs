@@ -7,7 +7,7 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>health</c>: a probe for supervisors and for container images without curl.</summary>
+/// <summary><c>aq health</c>: a liveness or readiness probe for process supervisors, and for container images that have no curl.</summary>
 internal static class HealthCommand
 {
     public static Command Build()
@@ -41,7 +41,7 @@ internal static class HealthCommand
             }));
             Print(results, isLive ? "live" : "ready", client.Format(parsed));
 
-            // Every failure has the code 1, because Docker reserves other codes.
+            // Every failure exits with 1, because Docker reserves the other exit codes of a health check.
             return Array.TrueForAll(results, result => result.Answer.Failure is null) ? ExitCode.Ok : ExitCode.Failed;
         });
         return command;
@@ -77,7 +77,7 @@ internal static class HealthCommand
             }
         }
 
-        // Members repeat each other's problems.
+        // Print each problem once, because several members can report the same problem.
         foreach (var problem in results.SelectMany(result => result.Answer.Problems).Distinct())
             if (!results.Any(result => result.Answer.Failure?.Contains(problem, StringComparison.Ordinal) == true))
                 TerminalText.WriteLine(problem);

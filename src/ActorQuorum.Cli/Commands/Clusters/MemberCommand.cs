@@ -6,7 +6,10 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>member</c>: changes the members of a cluster by joint consensus (docs/operate/members.md).</summary>
+/// <summary>
+/// <c>aq member</c>: adds, removes, promotes and updates members. Raft's joint consensus lets one command change several members atomically
+/// (see docs/operate/members.md).
+/// </summary>
 internal static class MemberCommand
 {
     public static Command Build() => new DocumentedCommand(

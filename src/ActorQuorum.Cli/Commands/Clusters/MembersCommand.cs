@@ -5,6 +5,7 @@ using ActorQuorum.Cli.Output;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
+/// <summary><c>aq members</c>, also available as <c>aq member list</c>: prints the cluster's members and their addresses.</summary>
 internal static class MembersCommand
 {
     public static Command Build() => Build("members", "aq members");

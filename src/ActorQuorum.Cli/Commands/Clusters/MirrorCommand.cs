@@ -9,7 +9,11 @@ using ActorQuorum.Client.Transport;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>mirror</c>: copies one running cluster into another.</summary>
+/// <summary>
+/// <c>aq mirror</c>: copies the keys of a running cluster into an empty one and then replicates its changes, like <c>etcdctl
+/// make-mirror</c>. Progress is saved in a state file so that the command can resume, and <c>--finish</c> verifies the copy and ends the
+/// mirror.
+/// </summary>
 internal static class MirrorCommand
 {
     public static Command Build()
@@ -63,7 +67,10 @@ internal static class MirrorCommand
         return command;
     }
 
-    /// <summary>A supervisor can start the mirror again at any time, so this never writes to the target.</summary>
+    /// <summary>
+    /// Reports that the mirror has already finished. It never writes to the target, because a supervisor may restart the command at any
+    /// time.
+    /// </summary>
     private static void ReportEnded(MirrorState state, bool finishes)
     {
         var text = $"this mirror has finished at revision {state.Revision} of the source, and does not copy later changes. To mirror "
@@ -105,7 +112,10 @@ internal static class MirrorCommand
         return option;
     }
 
-    /// <summary>The usual variables do not apply, so that one cluster never gets the other's password.</summary>
+    /// <summary>
+    /// The connection options of the source or the target. They ignore environment variables such as <c>AQ_USER</c>, so that one cluster
+    /// never receives the other's password.
+    /// </summary>
     private sealed class SideOptions(Command command, string name, string side)
     {
         private readonly Option<string?> _endpoints = Add(command, name, "HOST:PORT,...", $"The {side}'s endpoints.", isRequired: true);

@@ -8,7 +8,10 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>member move-leader</c>: etcd's MoveLeader call, which only the leader accepts.</summary>
+/// <summary>
+/// <c>aq member move-leader</c>: transfers leadership with etcd's MoveLeader call. Only the leader accepts that call, so the command first
+/// finds the leader among the endpoints.
+/// </summary>
 internal static class MoveLeaderCommand
 {
     public static Command Build()

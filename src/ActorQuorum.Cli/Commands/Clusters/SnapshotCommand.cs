@@ -6,7 +6,9 @@ using ActorQuorum.Cli.Output;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>snapshot</c>: backup and restore, modelled on <c>etcdctl</c> and <c>etcdutl</c>.</summary>
+/// <summary>
+/// <c>aq snapshot</c>: saves, inspects, restores and exports backups. The subcommands are modelled on <c>etcdctl</c> and <c>etcdutl</c>.
+/// </summary>
 internal static class SnapshotCommand
 {
     public static Command Build()

@@ -9,7 +9,10 @@ using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>snapshot export</c>: converts a backup for etcd. The file gets its name only when it is complete and flushed.</summary>
+/// <summary>
+/// <c>aq snapshot export</c>: converts an ActorQuorum backup into a snapshot that etcd can restore. The output is built in a temporary
+/// folder, <c>FILE.part</c>, and is renamed only when it is complete and flushed.
+/// </summary>
 internal static class SnapshotExportCommand
 {
     private const int MemoryBytes = 16 << 20;
@@ -70,7 +73,9 @@ internal static class SnapshotExportCommand
         }
     }
 
-    /// <summary>Creates and locks the folder for the temporary files. It takes over the folder of an export that was killed.</summary>
+    /// <summary>
+    /// Creates and locks the temporary folder, and returns the lock file. A folder left behind by a killed export is reused.
+    /// </summary>
     private static FileStream Claim(string scratch)
     {
         var lockPath = Path.Combine(scratch, LockName);
@@ -92,7 +97,7 @@ internal static class SnapshotExportCommand
         return claim;
     }
 
-    /// <summary>The lock stays, because it shows that the folder belongs to an export.</summary>
+    /// <summary>Deletes everything except the lock file, which identifies the folder as belonging to an export.</summary>
     private static void Clear(string scratch)
     {
         foreach (var folder in Directory.GetDirectories(scratch)) Directory.Delete(folder, recursive: true);

@@ -13,7 +13,11 @@ using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>snapshot restore</c>: creates a data directory from a snapshot of ActorQuorum or of etcd.</summary>
+/// <summary><c>aq snapshot restore</c>: creates the data directory of a new cluster from an ActorQuorum or etcd snapshot.</summary>
+/// <remarks>
+/// An etcd snapshot is restored on every initial member of the new cluster, as with <c>etcdutl</c>. An ActorQuorum snapshot becomes a
+/// single-node cluster, unless <c>--all-members</c> or <c>--initial-cluster</c> is given.
+/// </remarks>
 internal sealed class SnapshotRestoreCommand
 {
     private const string JumpNote =
@@ -143,7 +147,7 @@ internal sealed class SnapshotRestoreCommand
     {
         if (!IsConfigured(parsed)) return;
 
-        // With -n alone, the node could choose a subdirectory with its name.
+        // Set the name and the directory explicitly, because with only -n the node could append its name to the data directory.
         List<string> settings = [$"node.data-dir={options.DataDirectory}"];
         if (_configuration.GetName(parsed) is not null) settings.Insert(0, $"node.name={options.Name}");
         Console.WriteLine("The configuration names a different data directory. Change it, or always start the node with this command:");
@@ -188,7 +192,7 @@ internal sealed class SnapshotRestoreCommand
 
     private static void PrintOrigin(NodeOptions options, SnapshotHeader head)
     {
-        // A service has its own working directory, so a relative path could mislead.
+        // Print the absolute path, because a node that runs as a service has a different working directory.
         var directory = Path.GetFullPath(options.DataDirectory);
         Print($"Restored {options.Name} to {directory} from the snapshot of cluster {head.ClusterId:x16}, up to entry {head.Index}.");
     }

@@ -11,6 +11,9 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
+/// <summary>
+/// <c>aq status</c>: queries all endpoints in parallel, and prints the role, Raft position, size, version and problems of each.
+/// </summary>
 internal static class StatusCommand
 {
     public static Command Build()
@@ -92,7 +95,7 @@ internal static class StatusCommand
             foreach (var row in rows)
                 TerminalText.WriteLine(string.Join(", ", Columns(row).Take(OldCommand.StatusColumns)).TrimEnd());
 
-        // Scripts read the simple format line by line.
+        // In the simple format, problems go to standard error, because scripts expect one line per endpoint on standard output.
         var output = format == OutputFormat.Table ? Console.Out : Console.Error;
         foreach (var problem in ProblemOutput.Merge(rows.Select(row => row.Status).OfType<StatusResponse>()))
             output.WriteLine(TerminalText.Escape($"{(problem.Warning ? "warning" : "problem")} ({problem.Kind}): {problem.ToLine()}"));
@@ -131,7 +134,9 @@ internal static class StatusCommand
         foreach (var row in rows) PrintErrors(row);
     }
 
-    /// <summary>Prints what the node reports as errors. A missing leader is shown in its role, and problems come later.</summary>
+    /// <summary>
+    /// Prints the errors in a node's status, except a missing leader and the node's problems, which are printed elsewhere.
+    /// </summary>
     private static void PrintErrors(Row row)
     {
         const string Prefix = "actorquorum: ";
@@ -188,7 +193,10 @@ internal static class StatusCommand
     private static string Version(StatusResponse status) =>
         status.ProductVersion.Length > 0 ? status.ProductVersion : $"etcd {status.Version}";
 
-    /// <summary>Returns null if the server is not an ActorQuorum node. A release without levels reports zeros.</summary>
+    /// <summary>
+    /// Returns the cluster's feature level and the highest level that the node supports, or null if the server is not an ActorQuorum node.
+    /// A release that predates feature levels reports zeros.
+    /// </summary>
     private static (uint Level, uint Supported)? GetLevels(StatusResponse status) => status.ProductVersion.Length > 0
         ? (Math.Max(status.FeatureLevel, FeatureLevel.Initial), Math.Max(status.SupportedFeatureLevel, FeatureLevel.Initial))
         : null;

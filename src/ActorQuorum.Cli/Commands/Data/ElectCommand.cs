@@ -10,6 +10,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Commands.Data;
 
+/// <summary>
+/// <c>aq elect</c>: campaigns in or observes a leader election among clients, like <c>etcdctl elect</c>. This is unrelated to the cluster's
+/// own Raft election.
+/// </summary>
 internal static class ElectCommand
 {
     public static Command Build()

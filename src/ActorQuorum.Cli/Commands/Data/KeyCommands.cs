@@ -7,7 +7,9 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Data;
 
-/// <summary><c>put</c>, <c>get</c>, <c>del</c> and <c>compact</c>. Their plain output is the same as etcdctl's.</summary>
+/// <summary>
+/// Builds <c>aq put</c>, <c>aq get</c>, <c>aq del</c> and <c>aq compact</c>. Their plain output is the same as etcdctl's.
+/// </summary>
 internal static class KeyCommands
 {
     public static Command BuildPut()

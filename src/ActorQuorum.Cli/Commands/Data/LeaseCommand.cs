@@ -76,7 +76,7 @@ internal static class LeaseCommand
             var lease = parsed.GetRequiredValue(id);
             while (true)
             {
-                // Each renewal has the whole timeout to find a node that answers.
+                // Create a client for each renewal, because a client's timeout starts at its construction.
                 using var etcd = client.Connect(parsed);
                 var renewed = await etcd.LeaseKeepAliveAsync(lease);
                 if (renewed.TTL <= 0)

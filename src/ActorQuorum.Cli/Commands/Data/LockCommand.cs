@@ -7,6 +7,10 @@ using ActorQuorum.Cli.Output;
 
 namespace ActorQuorum.Cli.Commands.Data;
 
+/// <summary>
+/// <c>aq lock</c>: acquires a distributed lock, and either runs a command while holding it or holds it until Ctrl-C. The command receives
+/// the fencing token (the create revision of the lock's key) in <c>ACTORQUORUM_LOCK_TOKEN</c>.
+/// </summary>
 internal static class LockCommand
 {
     public static Command Build()

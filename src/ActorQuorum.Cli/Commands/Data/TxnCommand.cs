@@ -8,6 +8,7 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Data;
 
+/// <summary><c>aq txn</c>: reads a transaction in etcdctl's syntax from a file or standard input, and executes it.</summary>
 internal static class TxnCommand
 {
     public static Command Build()
@@ -60,7 +61,7 @@ internal static class TxnCommand
     {
         using var input = TextInput.Open("the transaction", path, TxnScript.MaxBytes);
 
-        // Prompts go to standard error, so that standard output has only the answer.
+        // Prompts go to standard error, so that standard output contains only the result.
         var isTyped = path is null && (isInteractive || !Console.IsInputRedirected);
         return new TxnScript(input, keys, isTyped ? Console.Error : null).Read();
     }

@@ -8,6 +8,7 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Data;
 
+/// <summary><c>aq watch</c>: prints the changes to a key or a range of keys until it is interrupted.</summary>
 internal static class WatchCommand
 {
     public static Command Build()

@@ -10,7 +10,10 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 
-/// <summary><c>journal backup</c> and <c>restore</c>: all clusters of a journal in one command.</summary>
+/// <summary>
+/// <c>aq journal backup</c> and <c>aq journal restore</c>. An Akka.Persistence journal can be sharded over several clusters, so these
+/// commands handle all of them together. A backup is a folder with one snapshot file per cluster and a <see cref="BackupIndex"/>.
+/// </summary>
 internal static class JournalBackupCommands
 {
     public static DocumentedCommand BuildBackup()
@@ -58,7 +61,11 @@ internal static class JournalBackupCommands
         return command;
     }
 
-    /// <summary>The oldest cluster goes first. So no backup has a delete without the snapshot that came before it.</summary>
+    /// <summary>
+    /// Backs up the clusters one after another while actors keep writing, and fails if the journal's set of clusters changes meanwhile. The
+    /// oldest cluster is saved first, so that the backup never contains a deletion of events without the actor snapshot that preceded the
+    /// deletion.
+    /// </summary>
     private static async Task BackUpAsync(OpenJournal journal, string folder)
     {
         if (Path.Exists(folder)) throw Refuse($"{folder} already exists. Choose a new folder");
@@ -98,7 +105,10 @@ internal static class JournalBackupCommands
         else Console.WriteLine($"Saved to {folder}: {string.Join(", ", names)}. The files have all keys, so keep them secret.");
     }
 
-    /// <summary>Returns the other key prefixes that have a map, with its version if all their clusters are part of this backup.</summary>
+    /// <summary>
+    /// Finds the other journals (key prefixes) that have a cluster map. The map's version is returned if this backup includes all clusters
+    /// of that journal, and is null otherwise.
+    /// </summary>
     private static async Task<List<(string Prefix, long? Version)>> FindOthersAsync(
         JournalConnection connection, JournalView own, List<string> known)
     {
@@ -163,6 +173,10 @@ internal static class JournalBackupCommands
         return ExitCode.Ok;
     }
 
+    /// <summary>
+    /// Validates the endpoints of the restored clusters. A copy (<c>--copy</c>) must not use any address of the original, because
+    /// applications would then reach the wrong clusters.
+    /// </summary>
     private static void RequireApart(
         BackupIndex index, Dictionary<string, string> endpoints, OrderedDictionary<string, NodeOptions> targets, bool isCopy)
     {

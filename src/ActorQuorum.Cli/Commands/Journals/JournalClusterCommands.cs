@@ -9,7 +9,11 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 
-/// <summary><c>journal clusters</c>, <c>grow</c> and <c>accept</c>: a journal on several clusters.</summary>
+/// <summary>
+/// The commands that manage an Akka.Persistence journal that is sharded over several clusters. Persistence IDs are hashed into slices, and
+/// a cluster map assigns each slice to a cluster. <c>aq journal clusters</c> lists the clusters, <c>grow</c> adds one, and <c>accept</c>
+/// readmits one that was restored, replaced or moved.
+/// </summary>
 internal static class JournalClusterCommands
 {
     private static readonly TimeSpan s_plainTimeout = TimeSpan.FromSeconds(3);
@@ -118,7 +122,10 @@ internal static class JournalClusterCommands
             parsed.GetValue(endpoints) is { } text ? ClusterOptions.ParseEndpoints("the cluster", text) : null;
     }
 
-    /// <summary>Asks the new cluster as a program without <c>ConfigureClient</c> would.</summary>
+    /// <summary>
+    /// Warns, and pauses for Ctrl-C, if the new cluster requires a login or certificates. To find out, it reads from the cluster without
+    /// credentials, as an application without <c>ConfigureClient</c> would.
+    /// </summary>
     private static async Task WarnOfLoginAsync(OpenJournal journal, string name)
     {
         var added = journal.Connection.Connect(name, []);
@@ -147,7 +154,10 @@ internal static class JournalClusterCommands
             throw new CommandFailedException(ExitCode.Failed, string.Join(" ", problems.Select(text => $"{text.TrimEnd('.')}.")));
     }
 
-    /// <summary>A second run names the same cluster, so it has at least one of the recorded endpoints.</summary>
+    /// <summary>
+    /// Rejects a name that already belongs to another cluster. Rerunning an interrupted <c>grow</c> is allowed, and is recognized by
+    /// sharing at least one endpoint with the recorded cluster.
+    /// </summary>
     private static void RequireNewName(JournalMap? map, string name, string[] endpoints)
     {
         var recorded = map?.Find(name) is >= 0 and var number ? map.Clusters[number].Endpoints : "";

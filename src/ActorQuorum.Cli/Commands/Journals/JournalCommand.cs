@@ -12,7 +12,10 @@ using Command = System.CommandLine.Command;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 
-/// <summary><c>journal</c>, with the commands that read the events of Akka.Persistence.</summary>
+/// <summary>
+/// Builds <c>aq journal</c>, which inspects and manages the Akka.Persistence journal. The read-only subcommands <c>list</c>, <c>show</c>,
+/// <c>sizes</c> and <c>export</c> are implemented here.
+/// </summary>
 internal static class JournalCommand
 {
     public static Command Build() => new DocumentedCommand(
@@ -129,11 +132,14 @@ internal static class JournalCommand
     {
         public SlicedBrowser Browser => new(Router);
 
-        /// <summary>An operator must be able to see and to export what is left of an id.</summary>
+        /// <summary>
+        /// Creates queries that tolerate gaps in the sequence numbers, so that an operator can see and export the remaining events of a
+        /// persistence ID that has lost some.
+        /// </summary>
         public SlicedQueries Query(bool isLive) => new(Router, isLive) { ToleratesHoles = true };
     }
 
-    /// <summary>The options that choose events.</summary>
+    /// <summary>The options with which <c>show</c> and <c>export</c> select events, and the query that they translate to.</summary>
     private sealed class Selection
     {
         private readonly Argument<string?> _id = IdArgument();
@@ -153,10 +159,14 @@ internal static class JournalCommand
 
         public string? GetId(ParseResult parsed) => parsed.GetValue(_id);
 
-        /// <summary>Whether it has all events of an id, or of the journal.</summary>
+        /// <summary>Whether all events of a persistence ID or of the journal are selected, without a filter.</summary>
         public bool IsWhole(ParseResult parsed) =>
             parsed.GetValue(_tag) is null && parsed.GetValue(_after) is null && parsed.GetValue(_last) is null;
 
+        /// <summary>
+        /// Writes the selected events and returns their number. <paramref name="isLive"/> keeps following new events, and
+        /// <paramref name="isExact"/> writes the lossless export format.
+        /// </summary>
         public async Task<long> WriteAsync(ParseResult parsed, Journal journal, Stream stream, bool isLive, bool isExact)
         {
             var (id, tag, start, last) = (parsed.GetValue(_id), parsed.GetValue(_tag), parsed.GetValue(_after), parsed.GetValue(_last));

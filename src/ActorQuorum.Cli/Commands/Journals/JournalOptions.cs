@@ -12,10 +12,12 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 
-/// <summary>The journal and the settings of one command.</summary>
-/// <param name="Connection">All its clusters.</param>
+/// <summary>
+/// An open connection to an Akka.Persistence journal, together with the options of the <c>aq journal</c> subcommand that uses it.
+/// </summary>
+/// <param name="Connection">The connection to all clusters of the journal.</param>
 /// <param name="Format">The output format.</param>
-/// <param name="Timeout">The limit for each request.</param>
+/// <param name="Timeout">The timeout of each request.</param>
 /// <param name="Endpoints">The command's endpoints.</param>
 internal sealed record OpenJournal(JournalConnection Connection, OutputFormat Format, TimeSpan Timeout, string[] Endpoints)
 {
@@ -29,7 +31,10 @@ internal sealed record OpenJournal(JournalConnection Connection, OutputFormat Fo
     public SlicedSnapshots Snapshots => new(SnapshotConnection?.Router ?? Router, ChunkBytes, _ => Router);
 }
 
-/// <summary>The options that all journal commands have. It connects to the journal, and turns its errors into exit codes.</summary>
+/// <summary>
+/// The options that the <c>aq journal</c> subcommands share. <see cref="Attach"/> adds them to a command, with an action that connects to
+/// the journal, runs the command, and translates errors into exit codes.
+/// </summary>
 internal sealed class JournalOptions(OutputFormat defaultFormat)
 {
     private readonly ClientOptions _client = new(defaultFormat);
@@ -49,16 +54,16 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
     /// <summary>Whether the command also works on the snapshot store.</summary>
     public bool HasSnapshots { get; init; }
 
-    /// <summary>Whether the command says so if the journal has no keys.</summary>
+    /// <summary>Whether the command prints a notice if the journal has no keys.</summary>
     public bool NotesEmptyJournal { get; init; }
 
-    /// <summary>Whether it fails instead. A mistyped prefix must not pass for a success.</summary>
+    /// <summary>Whether the command fails if the journal has no keys, so that a mistyped key prefix does not look like a success.</summary>
     public bool RefusesEmptyJournal { get; init; }
 
     /// <inheritdoc cref="JournalRouter.TakesAnyMap"/>
     public bool IsTolerant { get; init; }
 
-    /// <summary>Returns a further cluster that the command's arguments name, or null.</summary>
+    /// <summary>Returns the name and endpoints of an additional cluster that is given in the command's arguments, or null.</summary>
     public Func<ParseResult, (string Name, string[] Endpoints)?>? FindCluster { get; init; }
 
     public DocumentedCommand Attach(DocumentedCommand command, Func<ParseResult, OpenJournal, Task> run)
@@ -111,7 +116,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
         }
         catch (QuorumException)
         {
-            // The user may read only this journal.
+            // The user may lack permission to list the other journals.
         }
 
         var advice = others.Count == 0 ? "" : $" Pass --key-prefix to choose another one: {string.Join(", ", others)}.";

@@ -9,7 +9,11 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 
-/// <summary><c>journal projections</c>: lists projections, and sets their positions.</summary>
+/// <summary>
+/// <c>aq journal projections</c>: lists, stops, rebuilds, resumes or removes projections. A projection is a handler in the application that
+/// feeds journal events into a read model. Its offset and control state are stored in the cluster, so this command controls it by changing
+/// that stored state.
+/// </summary>
 internal sealed class JournalProjectionCommand
 {
     private const string DeletedEvents = "Actors have deleted events of this journal. A rebuilt read model will lack them.";
@@ -122,6 +126,10 @@ internal sealed class JournalProjectionCommand
         }
     }
 
+    /// <summary>
+    /// Returns the offset at which the projection should resume after <c>--rebuild</c> or <c>--from</c>, or null for <c>--continue</c>.
+    /// Asks for confirmation first.
+    /// </summary>
     private async Task<JournalPosition?> ChooseTargetAsync(ParseResult parsed, ProjectionAdmin admin, Remedies projection)
     {
         if (parsed.GetValue(_continue))
@@ -136,7 +144,8 @@ internal sealed class JournalProjectionCommand
         if (position is null) throw Misuse("--from needs 'end', or an offset from `aq journal show`.");
         if (position.Slices == SliceRange.All && position.Offsets.All(offset => offset == 0)) position = JournalPosition.Start;
 
-        // A worker that runs would write into the prepared view, which would then get those events twice.
+        // A running worker would write into the read model that the operator has just prepared, which would then receive those events
+        // twice.
         if (text != "end" && (await admin.ReadAsync(projection.Name, default)).Any(stored => stored.MayBeWorking))
         {
             throw new CommandFailedException(

@@ -7,7 +7,10 @@ using ActorQuorum.Journals.Ids;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 
-/// <summary><c>journal erase</c> and <c>import</c>: the commands that change events.</summary>
+/// <summary>
+/// <c>aq journal erase</c> and <c>aq journal import</c>, the commands that modify the stored events of the Akka.Persistence journal. To
+/// repair a persistence ID, an operator exports it, edits the file, erases the ID, and imports the file.
+/// </summary>
 internal static class JournalRepairCommands
 {
     public static DocumentedCommand BuildErase()
@@ -95,6 +98,7 @@ internal static class JournalRepairCommands
         });
     }
 
+    /// <summary>Fails if the persistence ID has data that the export file lacks, because erasing the ID would lose that data.</summary>
     private static async Task RequireExportedAsync(OpenJournal journal, string persistenceId, string path)
     {
         var missing = await ExportComparison.FindMissingAsync(

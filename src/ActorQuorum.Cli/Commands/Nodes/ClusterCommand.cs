@@ -4,6 +4,10 @@ using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
+/// <summary>
+/// <c>aq cluster</c>: runs a local development cluster with one process per node. Its subcommands <c>kill</c> and <c>start</c> control
+/// single nodes from another terminal.
+/// </summary>
 internal static class ClusterCommand
 {
     public static Command Build()

@@ -15,7 +15,10 @@ using ActorQuorum.Server.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
-/// <summary><c>etcd</c>: runs one node with etcd's flags, variables or file.</summary>
+/// <summary>
+/// <c>aq etcd</c>: runs one node from etcd's flags, environment variables or YAML file, so that it can replace the etcd binary in an
+/// existing deployment.
+/// </summary>
 internal static class EtcdCommand
 {
     public const string Name = "etcd";
@@ -39,8 +42,11 @@ internal static class EtcdCommand
         return command;
     }
 
-    /// <summary>Returns the node's settings, with a warning for each ignored flag. ActorQuorum's variables override the flags.</summary>
-    /// <exception cref="ConfigurationException">A flag is unknown, invalid or refused.</exception>
+    /// <summary>
+    /// Translates the flags into the node's settings, with a warning for each ignored flag. ActorQuorum's own environment variables
+    /// override the flags.
+    /// </summary>
+    /// <exception cref="ConfigurationException">A flag is unknown, invalid or rejected.</exception>
     public static (NodeOptions Options, SettingSources Sources) Load(FlagSet flags, IReadOnlyDictionary<string, string> variables)
     {
         var translation = Translation.Of(flags);
@@ -51,12 +57,14 @@ internal static class EtcdCommand
         };
         var options = NodeOptionsReader.Load(sources) with { ReportsClientAddress = true };
 
-        // --client-cert-auth trusts the holders of certificates, and a variable can let others in.
+        // --client-cert-auth allows remote administration because every client has a certificate. Disallow it again if an environment
+        // variable admits clients without one.
         if (options.Server.Tls is { AllowsPlain: true } or not { ClientCertificates: ClientCertificates.Required }
             && flags["client-cert-auth"] is { IsOn: true })
             options = options with { Server = options.Server with { AllowsRemoteAdministration = false } };
 
-        // As in etcd, the --initial flags count only at the first start. Operators leave them as they are, or keep them current.
+        // As in etcd, the --initial-* flags apply only to the first start. Afterwards the stored identity wins, whether or not the operator
+        // keeps the flags up to date.
         var stored = FindIdentity(options);
         if (stored is not null) options = Adopt(options, stored, flags);
         var state = flags["initial-cluster-state"];
@@ -68,7 +76,8 @@ internal static class EtcdCommand
 
     private static NodeOptions Adopt(NodeOptions options, IdentityFile stored, FlagSet flags)
     {
-        // The usual restore of a single etcd passes only --data-dir, and the manifest keeps its --name.
+        // A single etcd node is usually restored with only --data-dir, so it has the default name while its deployment manifest still
+        // passes --name.
         if (StoredIdentity.Rename(options, stored, EtcdDefaults.Name, EtcdDefaults.Token) is { } renamed)
         {
             if (renamed.Name != options.Name) flags.Ignore(flags["name"], $"the data directory belongs to the member {renamed.Name}");
@@ -85,7 +94,9 @@ internal static class EtcdCommand
         return kept;
     }
 
-    /// <summary>Whether a first start with the state <c>new</c> has left no data.</summary>
+    /// <summary>
+    /// Whether the data directory has no data, although the node may have started before with <c>--initial-cluster-state=new</c>.
+    /// </summary>
     private static bool IsUnused(NodeOptions options)
     {
         try
@@ -94,7 +105,7 @@ internal static class EtcdCommand
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The start reports the error, and --check also works while the node runs.
+            // The node reports the error when it starts. Ignoring it here lets --check work while a node is running.
             return false;
         }
     }
@@ -124,7 +135,7 @@ internal static class EtcdCommand
 
         var (options, sources) = Load(flags, variables);
 
-        // Standard error shows these at every log level, and also if the start fails.
+        // Write the warnings to standard error, so that they appear at every log level and even if the start fails.
         foreach (var warning in options.Warnings) ErrorLine.Write(warning);
         if (onlyChecks)
         {

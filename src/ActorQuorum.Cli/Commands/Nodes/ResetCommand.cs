@@ -7,6 +7,10 @@ using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
+/// <summary>
+/// <c>aq reset</c>: deletes a node's data so that it rejoins its cluster as an empty follower. The command works on the data directory of a
+/// stopped node, and calls the node instead if the directory is in use.
+/// </summary>
 internal static class ResetCommand
 {
     public static Command Build()

@@ -11,7 +11,9 @@ using ActorQuorum.Voting;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
-/// <summary><c>run</c>: runs one node in this process.</summary>
+/// <summary>
+/// <c>aq run</c>: runs one node in this process, with Raft or with the broadcast election, depending on its configuration.
+/// </summary>
 internal static class RunCommand
 {
     public static Command Build()
@@ -56,7 +58,10 @@ internal static class RunCommand
         return command;
     }
 
-    /// <summary>The nodes of <c>aq cluster</c> share its variables, so those that name one node or its ports cannot apply.</summary>
+    /// <summary>
+    /// Loads the settings of a node that <c>aq cluster</c> has started. All such nodes inherit the same environment variables, so variables
+    /// that set a node's identity, cluster or ports are ignored with a warning.
+    /// </summary>
     private static NodeOptions LoadChild(SettingSources sources)
     {
         var settings = sources.Layers.SelectMany(layer => layer).ToLookup(setting => setting.Path.Select(KeyNames.Fold).ToArray()

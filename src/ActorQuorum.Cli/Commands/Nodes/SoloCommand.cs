@@ -11,7 +11,11 @@ using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
-/// <summary><c>solo</c> and <c>recover</c>: turn a node into a single-node cluster.</summary>
+/// <summary>
+/// <c>aq solo</c> and <c>aq recover</c>, which turn a node into a new single-node cluster with the data it has, like etcd's
+/// <c>--force-new-cluster</c>. <c>solo</c> splits a stopped or running node off its cluster. <c>recover</c> is for the permanent loss of a
+/// majority, and fails if the old cluster still has a quorum.
+/// </summary>
 internal static class SoloCommand
 {
     public static Command Build()
@@ -85,7 +89,8 @@ internal static class SoloCommand
         OfflineNode.WarnAboutClock(new(DateTimeOffset.UtcNow));
         node.Confirm(parsed, warning(state));
 
-        // A node that is already alone leaves nobody, so it keeps its relation to its former peers.
+        // The new cluster ID records whether the node split off from a cluster that is still serving. For a node that is already alone,
+        // solo carries that flag over from its current ID.
         var oldId = store.Identity.ClusterId;
         var isSplitOff = others.Length == 0 ? !isRecovery && SoloClusterId.Matches(oldId) : clusters.Any(cluster => cluster.Id == oldId);
         ulong NewClusterId() => isSplitOff ? SoloClusterId.From(OfflineNode.NewClusterId()) : OfflineNode.NewClusterId();
@@ -102,7 +107,7 @@ internal static class SoloCommand
         return ExitCode.Ok;
     }
 
-    /// <summary>Refuses a recovery if the majority is not lost, or if another member was recovered already.</summary>
+    /// <summary>Rejects a recovery if the cluster still has a quorum, or if another member has already been recovered.</summary>
     private static void ThrowIfServed(NodeOptions options, IdentityFile identity, MemberId[] others, ServingCluster[] clusters)
     {
         foreach (var cluster in clusters)

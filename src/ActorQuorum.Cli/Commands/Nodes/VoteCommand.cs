@@ -12,7 +12,10 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
-/// <summary><c>vote</c>: runs one node of the constant election in this process, without a configuration file.</summary>
+/// <summary>
+/// <c>aq vote</c>: runs one node of the broadcast election, configured only by command-line arguments. In that election, nodes find each
+/// other by UDP broadcast and choose one master, without Raft or a store.
+/// </summary>
 internal static class VoteCommand
 {
     private static readonly VotingNodeOptions Defaults = new();

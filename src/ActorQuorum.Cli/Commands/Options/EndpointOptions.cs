@@ -7,7 +7,11 @@ using ActorQuorum.Configuration.Sources;
 
 namespace ActorQuorum.Cli.Commands.Options;
 
-/// <summary>The options that say where the nodes are and how to connect to them: addresses and certificates, or a configuration.</summary>
+/// <summary>
+/// The options that tell a client command where the nodes are and how to connect to them. The endpoints come from the first of these
+/// sources: <c>--endpoints</c>, a configuration on the command line, <c>AQ_ENDPOINTS</c> or <c>ETCDCTL_ENDPOINTS</c>, a node configuration
+/// in environment variables, and the default addresses.
+/// </summary>
 /// <param name="description">The start of the help text for <c>--endpoints</c>.</param>
 internal sealed class EndpointOptions(string description)
 {
@@ -33,7 +37,10 @@ internal sealed class EndpointOptions(string description)
 
     public TlsClient? LoadTls(ParseResult parsed) => _tls.Load(parsed) ?? Find(parsed).Node?.LoadTls();
 
-    /// <summary>Whether the variables have a cluster's name and members. The default endpoints could then be another cluster.</summary>
+    /// <summary>
+    /// Whether the settings include a cluster's ID and members. A configuration error is then reported, because falling back to the default
+    /// endpoints could reach a different cluster.
+    /// </summary>
     private static bool NamesCluster(SettingSources sources)
     {
         var keys = sources.Layers.SelectMany(layer => layer).SelectMany(setting => setting.Path).Select(KeyNames.Fold).ToHashSet();
@@ -55,7 +62,8 @@ internal sealed class EndpointOptions(string description)
         }
         catch (ConfigurationException) when (!NamesCluster(_configuration.GetSources(parsed)))
         {
-            // The variables may be only a part of a program's settings, with the rest in a file that this command was not given.
+            // The environment variables may hold only part of an application's settings, with the rest in a file that this command was not
+            // given.
         }
 
         return (node?.Endpoints ?? EndpointList.Default, node);

@@ -3,6 +3,10 @@ using ActorQuorum.Cli.Keys;
 
 namespace ActorQuorum.Cli.Commands.Options;
 
+/// <summary>
+/// The <c>--namespace</c> option of the commands that take keys. It selects the <see cref="Keyspace"/>, which maps the typed keys to stored
+/// keys.
+/// </summary>
 internal sealed class NamespaceOption
 {
     private readonly Option<Keyspace?> _option = new("--namespace")

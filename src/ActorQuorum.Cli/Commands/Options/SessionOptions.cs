@@ -3,7 +3,10 @@ using ActorQuorum.Cli.Locks;
 
 namespace ActorQuorum.Cli.Commands.Options;
 
-/// <summary>The <c>--ttl</c> option of <c>lock</c> and <c>elect</c>.</summary>
+/// <summary>
+/// The <c>--ttl</c> option of <c>aq lock</c> and <c>aq elect</c>, and the factory for the lease-backed session with which they hold a lock
+/// or leadership.
+/// </summary>
 internal sealed class SessionOptions
 {
     private readonly DurationOption _timeToLive = new(
@@ -12,7 +15,10 @@ internal sealed class SessionOptions
 
     public void AddTo(Command command) => command.Add(_timeToLive);
 
-    /// <summary>Without a value, the key has the name of this process.</summary>
+    /// <summary>
+    /// Creates the session. <paramref name="subject"/> names the lock or election in messages. <paramref name="value"/> is stored in the
+    /// session's key, and defaults to the name of this process.
+    /// </summary>
     public LeaseSession Create(ParseResult parsed, ClientOptions client, string subject, string? value = null)
     {
         var timeToLive = _timeToLive.GetValue(parsed);

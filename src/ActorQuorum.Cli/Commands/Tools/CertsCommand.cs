@@ -11,6 +11,9 @@ using ActorQuorum.Tls;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 
+/// <summary>
+/// <c>aq certs</c>: creates a development CA and TLS certificates for nodes and users, and prints the settings that use them.
+/// </summary>
 internal static class CertsCommand
 {
     private const string DefaultDirectory = "certs";
@@ -116,7 +119,10 @@ internal static class CertsCommand
             + "Delete it, and run this command again.");
     }
 
-    /// <summary>Includes the hosts that a node on this machine would advertise in place of wildcards.</summary>
+    /// <summary>
+    /// Returns each configured member with the hosts that its certificate needs. For a wildcard address, these include the host that a node
+    /// on this machine would advertise instead.
+    /// </summary>
     private static IEnumerable<Node> LoadNodes(SettingSources sources)
     {
         MemberInfo[] members =

@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 
+/// <summary><c>aq completion</c>: prints the tab-completion script for a shell.</summary>
 internal static class CompletionCommand
 {
     public static Command Build()

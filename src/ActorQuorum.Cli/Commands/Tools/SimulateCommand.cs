@@ -10,7 +10,10 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 
-/// <summary><c>simulate</c>: runs whole clusters with random faults in virtual time. Every run can be repeated with its seed.</summary>
+/// <summary>
+/// <c>aq simulate</c>: deterministic simulation testing from the command line. It runs whole clusters in virtual time with injected faults,
+/// one run per seed, and prints how to replay a seed that violates an invariant.
+/// </summary>
 internal static class SimulateCommand
 {
     private static readonly TimeSpan RedrawInterval = TimeSpan.FromMilliseconds(500);

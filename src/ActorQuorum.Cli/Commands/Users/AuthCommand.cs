@@ -6,6 +6,10 @@ using ActorQuorum.Cli.Output;
 
 namespace ActorQuorum.Cli.Commands.Users;
 
+/// <summary>
+/// <c>aq auth</c>: enables, disables and shows authentication. It also has the helpers that <c>aq user</c> and <c>aq role</c> build their
+/// subcommands with.
+/// </summary>
 internal static class AuthCommand
 {
     public static Command Build() => new DocumentedCommand(
