@@ -13,7 +13,9 @@ using Grpc.Core;
 namespace ActorQuorum.Client;
 
 /// <summary>
-/// Sends store requests over etcd's API. Store commands already contain etcd's messages, so this class only selects the gRPC method.
+/// The remote <see cref="IStoreGateway"/> behind a <see cref="QuorumClient"/>: sends the store's commands and queries over etcd's gRPC API.
+/// The commands already contain etcd's messages, so this class selects the gRPC method and the retry rules, and translates responses and
+/// failures. The <see cref="Session"/> handles endpoints and failover.
 /// </summary>
 internal sealed class ClientGateway : IStoreGateway
 {
@@ -35,7 +37,7 @@ internal sealed class ClientGateway : IStoreGateway
     // Every response has its header in field 1, and this message has no other fields.
     private static readonly MessageParser<LeaseRevokeResponse> s_headerParser = LeaseRevokeResponse.Parser.WithDiscardUnknownFields(true);
 
-    /// <summary>How long a write waits for the watches of its keys that have begun before it.</summary>
+    /// <summary>The longest time that a write waits for earlier watches on its keys to learn their start revision.</summary>
     private static readonly TimeSpan s_maxWaitForWatches = TimeSpan.FromSeconds(1);
 
     private readonly Session _session;
@@ -64,7 +66,10 @@ internal sealed class ClientGateway : IStoreGateway
         ? new(QuorumError.NoLeader, FormatMessage(QuorumError.NoLeader, failure)) { Cause = GetCause(QuorumError.NoLeader, failure) }
         : null;
 
-    /// <summary>A fifth of a request's time, within limits. A client that is cut off makes one quick attempt.</summary>
+    /// <summary>
+    /// How long a shutdown waits to release a lease or lock: a fifth of the request timeout, between 2 and 10 seconds. A client that is cut
+    /// off makes one quick attempt.
+    /// </summary>
     public TimeSpan LeaveTimeout =>
         TimeSpan.FromSeconds(_session.State == QuorumClientState.CutOff ? 0.2 : Math.Clamp(_timeout.TotalSeconds / 5, 2, 10));
 
@@ -93,7 +98,10 @@ internal sealed class ClientGateway : IStoreGateway
         KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
         _watches.ReadAsync(keys, fromRevision, kind, _starts, cancellationToken);
 
-    /// <summary>A watch that begins "now" must get this write, although it may not have read its first revision yet.</summary>
+    /// <summary>
+    /// Delays a write until earlier watches that start at the current revision have read that revision, because they would otherwise miss
+    /// the write.
+    /// </summary>
     private async Task<CommandResult> WriteAfterWatchesAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         var (kind, request) = Open(command);
@@ -152,7 +160,7 @@ internal sealed class ClientGateway : IStoreGateway
         }
         catch (QuorumException e) when (e.InnerException is ObjectDisposedException)
         {
-            // A running watch ends with the same error.
+            // Throw the same exception that ends a running watch.
             throw new ObjectDisposedException(nameof(QuorumClient));
         }
     }
@@ -179,7 +187,9 @@ internal sealed class ClientGateway : IStoreGateway
         return new(0, null, header.Revision, answer.Memory);
     }
 
-    /// <summary>With several endpoints, their probes tell which member is at which.</summary>
+    /// <summary>
+    /// Records which member has responded at a sole endpoint. With several endpoints, their probes provide that information.
+    /// </summary>
     private void NoteMember(ResponseHeader header)
     {
         if (_session.Endpoints is [var only]) only.Health.OnAnswerFrom(header.MemberId);
@@ -237,8 +247,8 @@ internal sealed class ClientGateway : IStoreGateway
     }
 
     /// <summary>
-    /// Only a linearizable read sets <paramref name="checkLimits"/>. It waits for the check for a rollback, so that its caller never
-    /// mistakes data of the new history for a continuation of the lost one.
+    /// Awaits a call, and translates its response or failure. Only a linearizable read passes <paramref name="checkLimits"/>, and then
+    /// waits for the rollback check, so that its caller never mistakes data from after a rollback for a continuation of the lost history.
     /// </summary>
     private async Task<CommandResult> ReadAsync<T>(
         Task<T> call, Func<T, CommandResult> read, ReadOnlyMemory<byte> command, bool isWrite, RevisionFloor floor,

@@ -3,10 +3,13 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Client;
 
-/// <summary>Connects each client that a simulated program creates to the simulated cluster.</summary>
+/// <summary>
+/// The hook through which the TestKit's deterministic simulation connects each <see cref="QuorumClient"/> that a simulated application
+/// creates to the simulated cluster. The client finds it in the ambient scheduling context.
+/// </summary>
 internal interface IClientNetwork
 {
-    /// <summary>Replaces the addresses, and drops the certificates and the login.</summary>
+    /// <summary>Returns options with the simulated cluster's addresses, and without certificates or credentials.</summary>
     QuorumClientOptions Redirect(QuorumClientOptions options);
 
     IChannel Open(string address, TokenSource? tokens, MarkSource marks);

@@ -88,7 +88,9 @@ public sealed class QuorumClient : IDisposable
     /// </summary>
     public void Dispose() => _session.Dispose();
 
-    /// <summary>Returns a store on the same connections, without spans, and with another timeout.</summary>
+    /// <summary>
+    /// Returns a store for health checks, which shares this client's connections but has its own timeout and creates no tracing spans.
+    /// </summary>
     internal QuorumStore OpenProbe(TimeSpan timeout) => new(new ClientGateway(_session, timeout));
 
     private static string ParseAddress(string endpoint) => EndpointAddress.Parse(endpoint)

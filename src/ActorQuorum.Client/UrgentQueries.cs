@@ -8,12 +8,17 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client;
 
-/// <summary>Asks about leases while the thread pool is blocked, so that the session cannot. Its caller repeats a failed attempt.</summary>
+/// <summary>
+/// Renews and queries leases without using the thread pool, so that leases survive thread pool starvation, which stalls the
+/// <see cref="Session"/>'s ordinary calls. It makes one attempt, logging in again if necessary, and its caller retries after a failure.
+/// </summary>
 internal sealed class UrgentQueries(Session session)
 {
     private const string TimeToLive = "/etcdserverpb.Lease/LeaseTimeToLive";
 
-    /// <summary>Each failure moves the next attempt to another endpoint, or to another address of it.</summary>
+    /// <summary>
+    /// The number of failures so far. It selects the endpoint and the endpoint's IP address, so each failure moves on to the next.
+    /// </summary>
     private uint _failures;
 
     public void Ask(UrgentQuery query)
@@ -33,7 +38,7 @@ internal sealed class UrgentQueries(Session session)
         void Call(string method, byte[] message, string? token, Action<byte[]?> done) =>
             endpoint.Link.Channel.CallWithoutPool(new(method, message, token, dialNumber, query.Timeout, done) { Cluster = cluster });
 
-        // The reason of a refusal is not decoded. It can be the token's age.
+        // An empty response is a rejection whose reason is not decoded. The token may have expired, so log in and try once more.
         void OnFirstAnswer(byte[]? answer)
         {
             if (answer is not [] || endpoint.Login is not { } login) Finish(answer);
@@ -52,7 +57,7 @@ internal sealed class UrgentQueries(Session session)
             Send(Finish);
         }
 
-        // Both answers begin with the same fields.
+        // Keep-alive and time-to-live responses begin with the same fields, so one parser reads both.
         void Finish(byte[]? answer)
         {
             if (Parse(LeaseTimeToLiveResponse.Parser, answer) is not { } lease || !IsOwn(lease.Header))

@@ -13,7 +13,7 @@ internal enum CallFailure
     /// <summary>The server rejected the request because it has no leader or is no longer a member. The request has no effect.</summary>
     NotTaken,
 
-    /// <summary>The server cannot answer now. The request may still take effect.</summary>
+    /// <summary>The server cannot serve the request at the moment. The request may still take effect.</summary>
     Unavailable,
 
     /// <summary>The request was sent, but no response arrived.</summary>
@@ -32,6 +32,10 @@ internal enum CallFailure
     NoQuorum,
 }
 
+/// <summary>
+/// The failure of a gRPC call to one endpoint or to all of them, classified so that <see cref="Failover"/> can decide whether a retry is
+/// safe. <see cref="ClientGateway"/> converts it to a public exception.
+/// </summary>
 internal sealed class CallFailedException(CallFailure failure, string message, Exception? innerException = null)
     : Exception(message, innerException)
 {
@@ -43,13 +47,13 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     /// <summary>Whether the TLS settings of client and server probably do not match.</summary>
     public bool IsTlsError { get; init; }
 
-    /// <summary>Whether no endpoint has answered. Nothing is then known about the quorum.</summary>
+    /// <summary>Whether no endpoint has responded, so that nothing is known about the quorum.</summary>
     public bool IsUnreachable { get; init; }
 
-    /// <summary>Whether all endpoints failed, and one of them may soon do better: it is down, is starting or has no leader.</summary>
+    /// <summary>Whether all endpoints failed, but at least one may recover soon because it is down, is starting or has no leader.</summary>
     public bool IsTemporary { get; init; }
 
-    /// <summary>Whether another round must not follow, because this endpoint would fail in the same way.</summary>
+    /// <summary>Whether retrying is pointless, because this endpoint would fail in the same way again.</summary>
     public bool IsLasting { get; init; }
 
     public Status? Status => (InnerException as RpcException)?.Status;
@@ -58,34 +62,43 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
 
     public ErrorCode Code => EtcdErrors.Read(Status?.Detail ?? Message);
 
-    /// <summary>Whether the state machine has refused a write. It first checks that no earlier attempt has succeeded.</summary>
+    /// <summary>
+    /// Whether the state machine itself rejected a write. That result is final, because the state machine first checks that no earlier
+    /// attempt has succeeded.
+    /// </summary>
     public bool IsFromStateMachine => Failure == CallFailure.Refused && Status?.StatusCode switch
     {
         StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted => true,
         StatusCode.FailedPrecondition => Code != ErrorCode.NeedsUpgrade,
 
-        // Version 0.9 takes a strict append for malformed, in every attempt.
+        // Version 0.9 rejects a strict append as malformed in every attempt.
         _ => Code is ErrorCode.NoSuchKey or ErrorCode.Malformed,
     };
 
     /// <summary>
-    /// Whether the server lacks the method, or its feature level. A program that hosts an older release passes the path to its own routes,
-    /// which can give any answer.
+    /// Whether the server lacks the method or the required feature level. An application that embeds an older release passes the unknown
+    /// path to its own HTTP routes, so most HTTP statuses count too.
     /// </summary>
     public bool LacksMethod => Status?.StatusCode == StatusCode.Unimplemented || Code == ErrorCode.NeedsUpgrade
         || ForeignResponse.GetHttpStatus(InnerException as RpcException) is < 500 and not (408 or 413 or 429)
         || Causes.Exists(cause => cause.LacksMethod);
 
-    /// <summary>The failures of the single endpoints, if all have failed.</summary>
+    /// <summary>The failures of the individual endpoints, if all have failed.</summary>
     private List<CallFailedException> Causes { get; init; } = [];
 
-    /// <summary>A stopping node and a proxy without a node have the code Unavailable. An internal error does not.</summary>
+    /// <summary>
+    /// Whether the failure is probably transient. A stopping node and a proxy without a node return the status Unavailable, whereas an
+    /// internal error does not.
+    /// </summary>
     private bool MayEndSoon =>
         Code != ErrorCode.NoCluster && (Failure != CallFailure.Unavailable || Status?.StatusCode == StatusCode.Unavailable);
 
     public static CallFailedException UpgradeNeeded() => new(CallFailure.Refused, EtcdErrors.NeedsUpgrade) { Address = "the cluster" };
 
-    /// <summary>If the timeout ended an endpoint's last attempt, this reports that endpoint's previous answer instead.</summary>
+    /// <summary>
+    /// Combines the failures of the last round of attempts. Where the deadline cut an endpoint's attempt short, that endpoint's rejection
+    /// from the previous round is reported instead, because it shows the cause.
+    /// </summary>
     public static CallFailedException Combine(List<CallFailedException> failures, List<CallFailedException>? earlier) =>
         Combine(failures.ConvertAll(last => last.Status?.StatusCode == StatusCode.DeadlineExceeded
             ? earlier?.Find(before => before.Address == last.Address && before.Failure == CallFailure.NotTaken) ?? last

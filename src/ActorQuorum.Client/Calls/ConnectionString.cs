@@ -3,7 +3,10 @@ using System.Globalization;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>Reads a client's settings from text. No error repeats a value that could be a part of the password.</summary>
+/// <summary>
+/// Parses a connection string or a configuration section into <see cref="QuorumClientOptions"/>. No error message quotes a value that could
+/// be part of the password.
+/// </summary>
 internal static class ConnectionString
 {
     private const string Example = "Endpoints=10.0.0.1:2391,10.0.0.2:2391;User=shop;Password=\"...\"";
@@ -15,6 +18,7 @@ internal static class ConnectionString
         nameof(QuorumClientOptions.RequestTimeout), nameof(QuorumClientOptions.PrefersLeader),
     ];
 
+    /// <summary>Parses <c>Name=value</c> pairs that are separated by semicolons. The endpoints may come first without a name.</summary>
     /// <exception cref="ArgumentException">The text is invalid.</exception>
     public static QuorumClientOptions Parse(string text)
     {
@@ -31,8 +35,9 @@ internal static class ConnectionString
         return Read(pairs.Keys.Cast<string>().Select(name => (name, (string?)pairs[name])), "The connection string");
     }
 
-    /// <param name="settings">The names can have any letter case, and <c>-</c> and <c>_</c> do not matter.</param>
-    /// <param name="origin">Where the settings come from, as the start of a sentence.</param>
+    /// <summary>Validates name-value pairs, and converts them to options.</summary>
+    /// <param name="settings">The pairs. Names are case-insensitive, and <c>-</c> and <c>_</c> in them are ignored.</param>
+    /// <param name="origin">Where the settings come from, phrased as the start of an error message.</param>
     /// <exception cref="ArgumentException">A setting is invalid.</exception>
     public static QuorumClientOptions Read(IEnumerable<(string Name, string? Value)> settings, string origin)
     {
@@ -68,7 +73,10 @@ internal static class ConnectionString
         string? Get(string name) => values.GetValueOrDefault(name) is [_, ..] value ? value : null;
     }
 
-    /// <summary>Refuses a number without a unit, which .NET would take for days.</summary>
+    /// <summary>
+    /// Parses a duration such as <c>500ms</c>, <c>5s</c>, <c>1m</c> or <c>00:00:05</c>. It rejects a number without a unit, which .NET
+    /// would interpret as days.
+    /// </summary>
     private static TimeSpan? ParseDuration(string text)
     {
         if (text.Contains(':', StringComparison.Ordinal))

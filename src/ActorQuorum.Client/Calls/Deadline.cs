@@ -3,7 +3,7 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>The time limit of a call with all its attempts.</summary>
+/// <summary>The time limit of a call, including all its retries.</summary>
 internal readonly record struct Deadline(long StartedAt, TimeSpan Timeout)
 {
     public TimeSpan Elapsed => Scheduler.Time.GetElapsedTime(StartedAt);

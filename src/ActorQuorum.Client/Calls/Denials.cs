@@ -6,16 +6,16 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>Adds the user and the keys to etcd's refusals, which name neither.</summary>
+/// <summary>Adds the user, the keys and a remedy to etcd's authentication and permission errors, which name none of them.</summary>
 internal static class Denials
 {
     private const int MaxShownKeys = 4;
     private const int MaxShownBytes = 200;
 
-    /// <summary>Returns other errors unchanged.</summary>
+    /// <summary>Returns the extended message, or <paramref name="error"/> unchanged if it is a different kind of error.</summary>
     /// <param name="error">The node's message.</param>
-    /// <param name="user">The name of the login, or null for the user of a certificate.</param>
-    /// <param name="action">The refused action, such as <c>read 'a'</c>.</param>
+    /// <param name="user">The name of the logged-in user, or null if the client certificate identifies the user.</param>
+    /// <param name="action">The denied action, such as <c>read 'a'</c>.</param>
     public static string Explain(string error, string? user, string action) => EtcdErrors.Read(error) switch
     {
         ErrorCode.Denied =>
@@ -68,7 +68,9 @@ internal static class Denials
         })
         .Concat(txn.Compare.Select(compare => $"read {Describe(compare.Key, compare.RangeEnd)}"));
 
-    /// <summary>A key must not begin a new line in a log, or control a terminal.</summary>
+    /// <summary>
+    /// Quotes and truncates a key. Control characters are escaped, so that a key cannot forge log lines or control a terminal.
+    /// </summary>
     private static string Quote(ReadOnlySpan<byte> key)
     {
         var text = new StringBuilder("'");

@@ -8,7 +8,11 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>One address of a cluster, and the meaning of its errors. Behind it can be one node, or a balancer.</summary>
+/// <summary>
+/// One address of a cluster, behind which is a single node or a load balancer. It owns the gRPC connections to that address, makes single
+/// attempts of calls, and classifies their errors as a <see cref="CallFailure"/>. Retries and the choice of endpoint are left to the
+/// <see cref="Session"/>.
+/// </summary>
 internal sealed class Endpoint : IDisposable
 {
     // A TLS node sends this error code to plaintext clients (RFC 9113 §7), and never reads their requests.
@@ -24,7 +28,9 @@ internal sealed class Endpoint : IDisposable
     private bool _isDisposed;
     private long _failedAt;
 
-    /// <summary>If <paramref name="tls"/> is null, TLS is used only for an https:// address.</summary>
+    /// <summary>
+    /// Creates an endpoint without connecting. If <paramref name="tls"/> is null, TLS is used only for an https:// address.
+    /// </summary>
     public Endpoint(
         string address, Login? login = null, TlsClient? tls = null, TlsSettingNames? names = null, int? maxAnswerBytes = null,
         ChannelFactory? channels = null)
@@ -52,20 +58,20 @@ internal sealed class Endpoint : IDisposable
     /// <summary>When the client's certificate expires, if there is one.</summary>
     public Expiry? CertificateExpiry => _dialer.Tls?.CertificateExpiry;
 
-    /// <summary>When the node last failed to answer; 0 if it has answered since.</summary>
+    /// <summary>The timestamp of the endpoint's last failure, or 0 if it has responded since.</summary>
     public long FailedAt
     {
         get => Volatile.Read(ref _failedAt);
         set => Volatile.Write(ref _failedAt, value);
     }
 
-    /// <summary>Null for an endpoint outside a session, which talks to any cluster.</summary>
+    /// <summary>The cluster that the client is pinned to. Null for an endpoint outside a session, which accepts any cluster.</summary>
     public HomeCluster? Home { get; set; }
 
-    /// <summary>Called when a node of another cluster has answered. It returns the text for the error.</summary>
+    /// <summary>Called when a node of a foreign cluster has responded. It returns the error message.</summary>
     public Func<string>? OnStranger { get; set; }
 
-    /// <summary>Whether the address has left the client's settings.</summary>
+    /// <summary>Whether the address has been removed from the client's settings.</summary>
     public bool IsRetired { get; private set; }
 
     public EndpointHealth Health { get; }
@@ -76,7 +82,7 @@ internal sealed class Endpoint : IDisposable
 
     public SmallCalls Small { get; }
 
-    /// <summary>Uses a second connection, so that no call waits behind the events of watches.</summary>
+    /// <summary>A second connection for watches, opened on first use, so that calls do not queue behind watch events.</summary>
     public Link WatchLink
     {
         get
@@ -89,6 +95,7 @@ internal sealed class Endpoint : IDisposable
         }
     }
 
+    /// <summary>Makes one attempt of a unary call.</summary>
     /// <exception cref="CallFailedException">The server returned an error or did not respond in time.</exception>
     public async Task<T> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, TimeSpan timeout, CancellationToken cancellationToken = default)
@@ -133,6 +140,7 @@ internal sealed class Endpoint : IDisposable
         }
     }
 
+    /// <summary>Reads the node's status, and verifies that the node belongs to the client's cluster.</summary>
     /// <exception cref="CallFailedException">The server returned an error or did not respond in time.</exception>
     public async Task<StatusResponse> ReadStatusAsync(
         TimeSpan timeout, Metadata? headers = null, CancellationToken cancellationToken = default)
@@ -144,18 +152,20 @@ internal sealed class Endpoint : IDisposable
         return Home?.IsStranger(status.Header?.ClusterId) == true ? throw TranslateException(OtherCluster()) : status;
     }
 
-    /// <summary>The list of members needs neither a login nor a leader.</summary>
+    /// <summary>Starts a call that identifies the node's cluster. It lists the members, which needs neither a login nor a leader.</summary>
     public static AsyncUnaryCall<MemberListResponse> AskForCluster(Endpoint node, CallOptions options) =>
         node.Calls.AsyncUnaryCall(EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest());
 
-    /// <summary>A linearizable list of members needs a quorum, but no login.</summary>
+    /// <summary>
+    /// Starts a call that succeeds only if the node's cluster has a quorum. It lists the members linearizably, which needs no login.
+    /// </summary>
     public static AsyncUnaryCall<MemberListResponse> AskForQuorum(Endpoint node, CallOptions options) => node.Calls.AsyncUnaryCall(
         EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest { Linearizable = true });
 
-    /// <summary>Returns the refusal that a node would have sent if it checked the client's mark.</summary>
+    /// <summary>Returns the rejection that a foreign node would have sent if it had checked the cluster ID in the request.</summary>
     public static RpcException OtherCluster() => new(new(StatusCode.Unavailable, EtcdErrors.OtherCluster));
 
-    /// <summary>Closes the connections when their calls have ended.</summary>
+    /// <summary>Marks the endpoint as removed from the settings, and closes its connections once their calls have completed.</summary>
     public void Retire()
     {
         IsRetired = true;
@@ -189,13 +199,13 @@ internal sealed class Endpoint : IDisposable
             CreateException(CallFailure.NotTaken, status.Detail, e),
         { StatusCode: StatusCode.Unavailable } => CreateException(CallFailure.Unavailable, GetMessage(e), e),
 
-        // A web program answers a method that it lacks with a page, and would do so again.
+        // A web application responds to an unknown method with a web page, and would do so again.
         { StatusCode: StatusCode.Cancelled } => new(CallFailure.AnswerLost, GetMessage(e), e)
         {
             Address = Address, IsLasting = ForeignResponse.GetHttpStatus(e) is not null,
         },
 
-        // A refusal that is about the user has one of etcd's texts.
+        // A denial that concerns the user has one of etcd's messages, so this one concerns the address or the machine.
         { StatusCode: StatusCode.PermissionDenied } status when code == ErrorCode.NotOfEtcd =>
             CreateException(CallFailure.WrongEndpoint, status.Detail, e),
         var status when code == ErrorCode.Internal || ForeignResponse.GetHttpStatus(e) >= 500 =>

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>Client addresses: host:port, or https://host:port.</summary>
+/// <summary>Parses and formats the client addresses of nodes, which have the form host:port or https://host:port.</summary>
 internal static class EndpointAddress
 {
     private const string HttpsPrefix = "https://";
@@ -17,7 +17,7 @@ internal static class EndpointAddress
 
     public static string[] Split(string list) => list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    /// <summary>A text that is not an address may be a connection string, or a URL with a password.</summary>
+    /// <summary>Masks text for use in an error message if it may be a connection string or a URL with a password.</summary>
     public static string HideSecrets(string text) => text.AsSpan().ContainsAny('@', '=') ? "***" : text;
 
     public static bool IsTls(string address) => address.StartsWith(HttpsPrefix, StringComparison.Ordinal);

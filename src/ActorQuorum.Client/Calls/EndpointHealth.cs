@@ -7,18 +7,21 @@ using Grpc.Core;
 namespace ActorQuorum.Client.Calls;
 
 /// <summary>
-/// Checks an endpoint's connection from end to end, and replaces it if the check fails. Only an answer from a node with a leader counts,
-/// because a proxy answers pings itself, and a node that is cut off answers everything.
+/// Checks an endpoint's connection end to end with a status request, and replaces the connection if the check fails. The session runs it
+/// when calls are slow or fail. HTTP/2 pings would not do, because a proxy answers them itself, and a node that is partitioned from its
+/// leader still answers them.
 /// </summary>
 internal sealed class EndpointHealth(Endpoint endpoint)
 {
-    /// <summary>A probe gets this time. After two failures in a row, it gets twice as much, in case the handshake is slow.</summary>
+    /// <summary>The timeout of a probe. It doubles after two consecutive failures, in case the handshake is slow.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_resultLifetime = TimeSpan.FromMilliseconds(250);
 
     private static readonly Metadata s_probe = new() { { IChannel.ProbeHeader, "true" } };
 
-    /// <summary>Without a valid token, the status is refused. The node then still says whether it has a leader.</summary>
+    /// <summary>
+    /// Without a valid token, the status request is rejected. With this header, the rejection still shows whether the node has a leader.
+    /// </summary>
     private static readonly Metadata s_probeWithLogin = [.. s_probe, .. WatchProtocol.RequireLeader];
 
     private readonly Lock _gate = new();
@@ -30,10 +33,10 @@ internal sealed class EndpointHealth(Endpoint endpoint)
 
     public bool KnowsNode => Volatile.Read(ref _firstMember) != 0;
 
-    /// <summary>Whether different members have answered at this address.</summary>
+    /// <summary>Whether different members have responded at this address, as they do behind a load balancer.</summary>
     public bool HasSeveralNodes => _hasSeveralNodes;
 
-    /// <summary>Whether the last check has failed, and has ended after a timestamp.</summary>
+    /// <summary>Whether the last check failed, and completed after <paramref name="timestamp"/>.</summary>
     public bool HasFailedSince(long timestamp) => Volatile.Read(ref _failures) > 0 && Volatile.Read(ref _checkedAt) > timestamp;
 
     public void OnAnswerFrom(ulong member)
@@ -49,7 +52,10 @@ internal sealed class EndpointHealth(Endpoint endpoint)
         return status.Leader != 0 && !status.Errors.Any(EtcdErrors.IsStarting);
     }
 
-    /// <summary>Returns whether the connection reaches a node with a leader. All callers share one probe. It never throws.</summary>
+    /// <summary>
+    /// Returns whether the connection reaches a node that has a leader. Concurrent callers share one probe, whose result is cached briefly.
+    /// It never throws.
+    /// </summary>
     public Task<bool> CheckAsync()
     {
         lock (_gate)

@@ -6,7 +6,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>The credentials and the cached token, shared by all endpoints.</summary>
+/// <summary>
+/// A client's credentials and its cached authentication token, shared by all its endpoints. It logs in on demand with etcd's
+/// <c>Authenticate</c> call, and concurrent calls to one endpoint wait for the same login.
+/// </summary>
 internal sealed class Login(string name, string password, TimeProvider time)
 {
     // How long a token is cached. A node rejects a token that is over five minutes old, unless that node has seen it before.
@@ -27,10 +30,13 @@ internal sealed class Login(string name, string password, TimeProvider time)
 
     public string Name => _credentials.Name;
 
-    /// <summary>Returns the current settings, or null. Each login uses their user and password, if they have a user.</summary>
+    /// <summary>
+    /// Returns the current options, or null. Each login uses their user and password if they name a user, so that credentials can be
+    /// rotated.
+    /// </summary>
     public Func<QuorumClientOptions?>? ReadOptions { get; init; }
 
-    /// <summary>Null before the first call, or if the cluster does not use authentication.</summary>
+    /// <summary>The cached token. Null before the first login, or if the cluster does not use authentication.</summary>
     public string? Token => _issued?.Text;
 
     /// <summary>Whether the last login has returned a token, even if that token was rejected since.</summary>
@@ -41,15 +47,20 @@ internal sealed class Login(string name, string password, TimeProvider time)
 
     private IssuedToken? Valid => _issued is { } issued && time.GetElapsedTime(issued.Timestamp) < s_tokenLifetime ? issued : null;
 
-    /// <summary>Returns the same user without a token, for another cluster.</summary>
+    /// <summary>Returns a login with the same credentials and no token, for use with another cluster.</summary>
     public Login Copy() => new(_credentials.Name, _credentials.Password, time);
 
-    /// <summary>A health check needs no login, and must work on a node that cannot log anyone in.</summary>
+    /// <summary>
+    /// Whether a gRPC method needs a token. A health check does not, because it must work on a node that cannot log anyone in.
+    /// </summary>
     public static bool IsNeededFor(string method) =>
         method != EtcdMethods.Authenticate.FullName && method != "/grpc.health.v1.Health/Check";
 
     /// <summary>Returns the token for the next call, or null if the cluster does not use authentication.</summary>
-    /// <remarks>A refused login counts only if <paramref name="isStranger"/> says that the node is of the client's cluster.</remarks>
+    /// <remarks>
+    /// If the login is rejected, <paramref name="isStranger"/> checks whether the node belongs to a foreign cluster, which is then reported
+    /// instead.
+    /// </remarks>
     /// <exception cref="RpcException">The login failed.</exception>
     public ValueTask<string?> GetTokenAsync(
         CallInvoker calls, Func<CallOptions, Task<bool>> isStranger, CancellationToken cancellationToken)
@@ -70,7 +81,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
         return _credentials;
     }
 
-    /// <summary>Takes the result of a login.</summary>
+    /// <summary>Caches the token that a login has returned.</summary>
     public void Adopt(string? token)
     {
         lock (_gate)
@@ -86,7 +97,9 @@ internal sealed class Login(string name, string password, TimeProvider time)
         lock (_gate) return _pending.ContainsKey(calls);
     }
 
-    /// <summary>Lets the next call log in again if the login in progress is slow, which may mean a hung node.</summary>
+    /// <summary>
+    /// Abandons a slow login that is in progress, which may be stuck on a hung node, so that the next call starts a new one.
+    /// </summary>
     public void PassOverSlowAttempt(CallInvoker calls)
     {
         lock (_gate)

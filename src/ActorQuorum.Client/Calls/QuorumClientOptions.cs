@@ -38,10 +38,13 @@ public sealed record QuorumClientOptions
     /// </summary>
     public bool PrefersLeader { get; init; } = true;
 
-    /// <summary>Returns the settings from their source, or null if they are invalid. The endpoints and the login follow them.</summary>
+    /// <summary>
+    /// Reads the options from their source again, or returns null if they are invalid. The client uses it to pick up changed endpoints and
+    /// credentials.
+    /// </summary>
     internal Func<QuorumClientOptions?>? ReadAgain { get; init; }
 
-    /// <summary>Keeps the clients of one host with the same cluster. If it is null, a client chooses by itself.</summary>
+    /// <summary>Pins all clients of one host to the same cluster. If it is null, each client chooses its cluster by itself.</summary>
     internal HomeCluster? Home { get; init; }
 
     /// <summary>Reads a connection string, such as <c>10.0.0.1:2391,10.0.0.2:2391;User=shop;Password=secret</c>.</summary>

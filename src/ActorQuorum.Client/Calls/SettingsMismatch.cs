@@ -1,18 +1,23 @@
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>Tells a host's log and health check that a restart would take its client to another cluster.</summary>
+/// <summary>
+/// Holds a warning, for the host's log and health check, while the configured endpoints lead to a different cluster than the one that the
+/// running client uses. A restarted replica would then connect to that other cluster.
+/// </summary>
 internal sealed class SettingsMismatch
 {
     private volatile string? _warning;
     private string? _reported;
 
-    /// <summary>Null while the settings lead to the client's own cluster.</summary>
+    /// <summary>The warning, or null while the settings lead to the client's own cluster.</summary>
     public string? Warning => _warning;
 
     /// <summary>Receives each new <see cref="Warning"/>, and null when the mismatch has ended.</summary>
     public Action<string?>? Listener { get; set; }
 
-    /// <summary>Takes the other cluster that a new client would choose, or null.</summary>
+    /// <summary>
+    /// Sets the warning. <paramref name="chosen"/> is the different cluster that a new client would choose, or null if there is none.
+    /// </summary>
     public void Update(SeenCluster home, SeenCluster? chosen) => _warning = chosen is null
         ? null
         : $"The configured endpoints lead to cluster {chosen.Mark}, but this client stays with cluster {home.Mark}, which still responds. "

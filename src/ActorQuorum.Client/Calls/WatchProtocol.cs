@@ -23,7 +23,9 @@ internal static class WatchProtocol
         $"cannot watch from revision {fromRevision}: {(GetCancelReason(response) is [_, ..] reason ? reason : "it has been compacted")}",
         response.CompactRevision);
 
-    /// <summary>Returns the error of a stream that no retry can open, for example because the password is wrong.</summary>
+    /// <summary>
+    /// Returns the error if a stream was rejected for a reason that no retry can fix, such as a wrong password. Otherwise returns null.
+    /// </summary>
     public static CallFailedException? FindRefusal(Endpoint endpoint, RpcException error)
     {
         if (endpoint.Login?.ResetIfRejected(error.Status.Detail) == true) return null;

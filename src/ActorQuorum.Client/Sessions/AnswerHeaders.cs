@@ -4,13 +4,19 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Client.Sessions;
 
-/// <summary>Finds out which cluster has answered. Behind a balancer, nothing else reveals a stranger that checks no mark.</summary>
+/// <summary>
+/// Reads the cluster ID from the header of a response, so that the client can detect a response from a foreign cluster. Behind a load
+/// balancer, nothing else reveals a foreign node that does not check the cluster ID in requests, such as etcd or an older release.
+/// </summary>
 internal static class AnswerHeaders
 {
     private const byte HeaderTag = (1 << 3) | 2;
     private const byte ClusterIdTag = 1 << 3;
 
-    /// <summary>A response begins with its header, and the header with the id, as a varint. A parser would allocate.</summary>
+    /// <summary>
+    /// Decodes the cluster ID by hand, because a protobuf parser would allocate. A response begins with its header, and the header begins
+    /// with the ID as a varint.
+    /// </summary>
     public static ulong? ReadClusterId(ByteString answer)
     {
         if (answer.Span is not [HeaderTag, > 0 and < 0x80, ClusterIdTag, .. var digits]) return null;
@@ -31,7 +37,10 @@ internal static class AnswerHeaders
         _ => null,
     };
 
-    /// <summary>The call has had no effect in the client's cluster, unless a copy of it has arrived there.</summary>
+    /// <summary>
+    /// Returns the failure for a response from a foreign cluster. A write counts as having an unknown outcome, because a hedged copy of it
+    /// may have reached the client's own cluster.
+    /// </summary>
     public static CallFailedException FromStranger(Endpoint endpoint, CallRules rules)
     {
         var refusal = endpoint.TranslateException(Endpoint.OtherCluster());

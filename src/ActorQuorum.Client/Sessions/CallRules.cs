@@ -2,57 +2,67 @@ using ActorQuorum.Client.Calls;
 
 namespace ActorQuorum.Client.Sessions;
 
-/// <summary>When a request may be sent again.</summary>
+/// <summary>When a request may be retried.</summary>
 internal enum Repetition
 {
-    /// <summary>After any temporary failure, because the request has no effect, or the same effect each time.</summary>
+    /// <summary>After any temporary failure, because the request is a read or is idempotent.</summary>
     Harmless,
 
-    /// <summary>Until the outcome is known, because the cluster recognizes the write by its number.</summary>
+    /// <summary>
+    /// Until the outcome is known, because the cluster deduplicates the write by its sequence number in the client's write session.
+    /// </summary>
     Numbered,
 
     /// <summary>Only if all earlier attempts are known to have had no effect.</summary>
     AfterNoEffect,
 
-    /// <summary>A call without a deadline. Its timeout limits only the search for a node, and begins again after each progress.</summary>
+    /// <summary>
+    /// A streaming call without a deadline. Its timeout limits only the search for a node, and restarts whenever the stream has made
+    /// progress.
+    /// </summary>
     Stream,
 }
 
-/// <summary>The treatment of an attempt that gets no answer.</summary>
+/// <summary>What the client does while an attempt gets no response.</summary>
 internal enum Supervision
 {
     /// <summary>It waits until the deadline.</summary>
     None,
 
-    /// <summary>It moves the call if another endpoint is healthy.</summary>
+    /// <summary>It fails over early if the endpoint is unhealthy and another one is healthy.</summary>
     Moves,
 
-    /// <summary>It also sends copies, which can reach another node behind the same address. The request must be small and cheap.</summary>
+    /// <summary>
+    /// It also hedges by sending copies of the request, which can reach another node behind the same address. The request must be small and
+    /// cheap.
+    /// </summary>
     Copies,
 }
 
-/// <summary>How the session treats one call.</summary>
+/// <summary>The retry, timeout and routing policy of one call, which <see cref="CallRunner"/> and <see cref="Failover"/> follow.</summary>
 internal readonly record struct CallRules(Repetition Repetition, Deadline Deadline, Supervision Supervision = Supervision.None)
 {
-    /// <summary>Whether the leader answers the call sooner than a follower.</summary>
+    /// <summary>Whether the call involves the leader, so that sending it there directly is faster than going through a follower.</summary>
     public bool NeedsLeader { get; init; }
 
-    /// <summary>Whether the method needs a feature level. A cluster below it proves that no attempt has had an effect.</summary>
+    /// <summary>
+    /// Whether the method requires a feature level. If the cluster is below that level, no attempt can have had an effect.
+    /// </summary>
     public bool IsNewMethod { get; init; }
 
-    /// <summary>Whether the answer is an encoded response of etcd's API.</summary>
+    /// <summary>Whether the response is an encoded etcd message whose header has the cluster ID.</summary>
     public bool HasEncodedHeader { get; init; }
 
-    /// <summary>Whether an endpoint gets the call without first showing that it responds.</summary>
+    /// <summary>Whether the call is sent to an endpoint without first probing that the endpoint responds.</summary>
     public bool SkipsProbes { get; init; }
 
-    /// <summary>Whether a stream calls <see cref="Session.AdmitAsync"/> itself, because it must see each failure.</summary>
+    /// <summary>Whether a stream calls <see cref="Session.AdmitAsync"/> itself, because it needs to observe each failure.</summary>
     public bool AdmitsItself { get; init; }
 
-    /// <summary>The caller's key for a write, or null.</summary>
+    /// <summary>The caller's idempotency key for a write, or null.</summary>
     public byte[]? IdempotencyKey { get; init; }
 
-    /// <summary>The endpoint at which the first attempt has already begun, or null.</summary>
+    /// <summary>The endpoint for the first attempt, which skips the probe and may already have begun, or null.</summary>
     public Endpoint? First { get; init; }
 
     public static CallRules Read(TimeSpan timeout, Supervision supervision = Supervision.None) =>
@@ -61,6 +71,6 @@ internal readonly record struct CallRules(Repetition Repetition, Deadline Deadli
     public static CallRules Write(TimeSpan timeout, Supervision supervision) =>
         new(Repetition.Numbered, Deadline.After(timeout), supervision) { NeedsLeader = true };
 
-    /// <summary>For a write that cannot have a number.</summary>
+    /// <summary>The rules for a write that cannot be deduplicated, and is therefore retried only if it certainly had no effect.</summary>
     public static CallRules WriteOnce(Deadline deadline) => new(Repetition.AfterNoEffect, deadline) { NeedsLeader = true };
 }

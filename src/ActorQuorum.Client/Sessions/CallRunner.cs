@@ -9,12 +9,18 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Sessions;
 
-/// <summary>Sends the calls and streams of a session. It repeats one only as a step of the call's <see cref="Failover"/>.</summary>
+/// <summary>
+/// The retry loop for all calls and streams of a <see cref="Session"/>. For each call, a <see cref="Failover"/> decides the next step
+/// (probe an endpoint, send, pause or give up), and this class performs the I/O and reports the result. It also gives each write a sequence
+/// number, so that the cluster applies a retried write only once.
+/// </summary>
 internal sealed class CallRunner(Session session)
 {
     private readonly WriteNumbers _numbers = new(session);
 
-    /// <summary>Sends a request until an endpoint answers it. After a cancellation, a write may still take effect.</summary>
+    /// <summary>
+    /// Sends a request, with retries and failover, until an endpoint responds. After a cancellation, a write may still take effect.
+    /// </summary>
     /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
     public Task<T> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, CancellationToken cancellationToken = default) =>
@@ -22,7 +28,10 @@ internal sealed class CallRunner(Session session)
             ? WriteAsync(start, rules, number: null, cancellationToken)
             : RunAsync(start, rules, renumber: null, cancellationToken);
 
-    /// <summary>Also begins on the node's stream if there is one. Nearly all such calls end before they need a policy.</summary>
+    /// <summary>
+    /// Sends an encoded request. As a fast path, it first uses the multiplexed stream to a recently responsive node, and enters the retry
+    /// loop only if that attempt does not succeed.
+    /// </summary>
     public async Task<ByteString> CallAsync(RawCall call, CallRules rules, CancellationToken cancellationToken)
     {
         var isWrite = rules.Repetition == Repetition.Numbered;
@@ -48,8 +57,10 @@ internal sealed class CallRunner(Session session)
             .AnyContext();
     }
 
-    /// <summary>Runs a call without a deadline, and begins it again at another endpoint, or on a new connection, when it breaks.</summary>
-    /// <param name="serve">Makes one attempt. It throws a <see cref="CallFailedException"/> to get another.</param>
+    /// <summary>
+    /// Runs a streaming call without a deadline. When the stream breaks, it is restarted on another endpoint or a new connection.
+    /// </summary>
+    /// <param name="serve">Makes one attempt, and throws <see cref="CallFailedException"/> to request a retry.</param>
     /// <param name="rules">The rules for <paramref name="serve"/>.</param>
     /// <param name="clock">Measures the timeout.</param>
     /// <param name="cancellationToken">Cancels the probes and pauses.</param>
@@ -75,7 +86,10 @@ internal sealed class CallRunner(Session session)
         }
     }
 
-    /// <summary>Returns a function that starts an attempt. Its first use awaits <paramref name="begun"/> instead, if set.</summary>
+    /// <summary>
+    /// Returns a function that starts an attempt. If the fast path has already started one (<paramref name="begun"/>), the first use awaits
+    /// that instead.
+    /// </summary>
     private static Func<Endpoint, CallOptions, AsyncUnaryCall<ByteString>> Continue(RawCall call, OpenCall? begun) =>
         (node, options) => node.Small.Start(call, Interlocked.Exchange(ref begun, null), options);
 
@@ -129,7 +143,7 @@ internal sealed class CallRunner(Session session)
         {
             while (true)
             {
-                // A write that may have taken effect in one cluster is not repeated in the next.
+                // A write that may have taken effect in one cluster must not be retried after the client has switched to another.
                 if (failover.Unanswered is null) stay = session.Home.Stay;
                 else if (stay.HasEnded) throw failover.Unanswered;
                 session.FollowSettings();
@@ -175,7 +189,7 @@ internal sealed class CallRunner(Session session)
         session.Current = endpoint;
         try
         {
-            // An attempt that has begun must not count as unsent.
+            // Skip the admission for an attempt that may already have begun, because a failure here would count as unsent.
             if (rules.First is null) await AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
             var answer = await (rules.Supervision == Supervision.None
                 ? endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken)
@@ -188,14 +202,17 @@ internal sealed class CallRunner(Session session)
         {
             session.Demote(endpoint);
 
-            // Calls that fail quickly, or have short deadlines, never last until their own check.
+            // Check the endpoint's health here, because calls that fail quickly or have short deadlines end before they would check it.
             var wasSent = e is not CallFailedException { Failure: CallFailure.NotSent };
             if (wasSent && (!session.HasRecentAnswer || e is CallFailedException)) _ = endpoint.Health.CheckAsync();
             throw;
         }
     }
 
-    /// <summary>The client can move to another cluster during the check, and a write in doubt must not follow it.</summary>
+    /// <summary>
+    /// Verifies that the endpoint belongs to the client's cluster. If the client switches clusters meanwhile, the attempt fails, because a
+    /// write with an unknown outcome must not follow it there.
+    /// </summary>
     private async Task AdmitAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
     {
         var stay = session.Home.Stay;
@@ -215,7 +232,7 @@ internal sealed class CallRunner(Session session)
         {
             session.Demote(endpoint);
 
-            // Near the end of a request, a probe has too little time to judge a connection.
+            // Near the end of a request, the probe had too little time to justify replacing the connection.
             if (timeout >= Session.UsualProbeTimeout) endpoint.Link.Replace(generation);
             var isLate = e.Status?.StatusCode == StatusCode.DeadlineExceeded;
             failover.OnProbed(endpoint, isLate ? ProbeResult.TimedOut : ProbeResult.Unreachable, e);
@@ -228,7 +245,7 @@ internal sealed class CallRunner(Session session)
         }
         catch (CallFailedException e)
         {
-            // The node responds. The call itself will report a refusal.
+            // The node responds, and the call itself will report any rejection.
             failover.OnProbed(endpoint, e.Failure == CallFailure.NotTaken ? ProbeResult.Leaderless : ProbeResult.Ready, failure: null);
         }
         catch (OperationCanceledException)

@@ -4,6 +4,7 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Sessions;
 
+/// <summary>The result of asking an endpoint for its status before a call is sent to it.</summary>
 internal enum ProbeResult
 {
     Ready,
@@ -14,37 +15,45 @@ internal enum ProbeResult
     Unreachable,
 }
 
-/// <summary>The next action that a <see cref="Failover"/> asks of its session.</summary>
+/// <summary>The next action that a <see cref="Failover"/> requests from the <see cref="CallRunner"/>.</summary>
 internal abstract record Step
 {
     public sealed record Send(Endpoint Endpoint) : Step;
 
-    /// <summary>Ask for the status, because a paused node still accepts connections.</summary>
+    /// <summary>Request the endpoint's status first, because a paused node still accepts connections.</summary>
     public sealed record Probe(Endpoint Endpoint, TimeSpan Timeout) : Step;
 
     /// <summary>Wait, because every endpoint has failed.</summary>
     public sealed record Pause(TimeSpan Time) : Step;
 
-    /// <summary>Give the write a number in a new session. The old one has expired, and no attempt has had an effect.</summary>
+    /// <summary>
+    /// Give the write a sequence number in a new write session, because the old session has expired and no attempt has had an effect.
+    /// </summary>
     public sealed record Renumber : Step;
 
     public sealed record GiveUp(CallFailedException Failure) : Step;
 }
 
 /// <summary>
-/// The policy for every call and stream of a client: where it goes next, when it is repeated, and with which error it ends. Results go in,
-/// and steps come out. The <see cref="CallRunner"/> does the I/O.
+/// The retry and failover policy of one call or stream: a state machine without I/O that decides which endpoint to try next, whether a
+/// retry is safe, and which error to report. The <see cref="CallRunner"/> performs each <see cref="Step"/> and feeds back the result.
 /// </summary>
 /// <remarks>
-/// A round offers the call to each endpoint. It has up to three passes: the endpoints that answer a quick probe, those that need a longer
-/// one, and those without a leader. A pause with jitter follows each round.
+/// A round tries every endpoint, in up to three passes:
+/// <list type="number">
+/// <item>The endpoints that respond to a quick status probe.</item>
+/// <item>Those whose probe timed out, with a longer probe.</item>
+/// <item>Those that have no leader.</item>
+/// </list>
+/// A pause with jitter follows each round, until the deadline. Once a deduplicated write may have taken effect, it is retried until its
+/// outcome is known or the deadline has passed.
 /// </remarks>
 /// <param name="rules">The kind of call, and its deadline.</param>
 /// <param name="session">Supplies the order of the endpoints.</param>
 /// <param name="clock">Measures the time since <see cref="Deadline.StartedAt"/>.</param>
 internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProvider clock)
 {
-    /// <summary>The least time that a round gets.</summary>
+    /// <summary>The minimum time that must remain for another round.</summary>
     private static readonly TimeSpan s_minRound = TimeSpan.FromMilliseconds(200);
 
     private Endpoint? _next = rules.First;
@@ -67,10 +76,10 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         Leaderless,
     }
 
-    /// <summary>The failure of an attempt that may have had an effect, if the call is a numbered write.</summary>
+    /// <summary>For a deduplicated write, the failure of an attempt that may have taken effect. Null if there was none.</summary>
     public CallFailedException? Unanswered { get; private set; }
 
-    /// <summary>Why all endpoints have failed in the last round that is complete.</summary>
+    /// <summary>Why all endpoints failed in the last complete round.</summary>
     public CallFailedException? Outage { get; private set; }
 
     private bool IsStream => rules.Repetition == Repetition.Stream;
@@ -79,7 +88,10 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
 
     private TimeSpan Limit => rules.Deadline.Timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : rules.Deadline.Timeout;
 
-    /// <summary>A call needs no probe if it has nowhere else to go. A stream does, because it has no deadline.</summary>
+    /// <summary>
+    /// Whether to probe before sending. A unary call with a single endpoint has no alternative, but a stream always needs a probe because
+    /// it has no deadline.
+    /// </summary>
     private bool NeedsProbes => !rules.SkipsProbes && (IsStream || session.Count > 1);
 
     public Step Next()
@@ -112,7 +124,7 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         else Record(failure!);
     }
 
-    /// <summary>The stream's current attempt works.</summary>
+    /// <summary>Reports that the stream's current attempt works, so that its next failure restarts the timeout.</summary>
     public void OnProgress() => _hasProgressed = true;
 
     public void OnFailed(Endpoint endpoint, CallFailedException failure)
@@ -130,7 +142,7 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         if (rules.Repetition == Repetition.Numbered && failure.MayHaveEffect) Unanswered = failure;
         if (Unanswered is null && !CanRepeat(failure)) _final = failure;
 
-        // The first attempt can precede its round, which then leaves that endpoint out.
+        // The first attempt can be made before any round has begun. The first round then omits that endpoint.
         _round ??= new(session.InOrder().Where(other => other != endpoint), startedAfter: TimeSpan.Zero);
         _lastFailed = endpoint;
         Record(failure);
@@ -144,7 +156,9 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         _ => false,
     };
 
-    /// <summary>Whether the same node would take the call with a new token, or with a new number.</summary>
+    /// <summary>
+    /// Whether the same node would accept the call after a new login, or with a sequence number from a new write session.
+    /// </summary>
     private bool CanMend(Endpoint endpoint, CallFailedException failure)
     {
         var isRefusal = !IsStream && failure.Failure != CallFailure.AnswerLost;
@@ -156,10 +170,10 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
 
     private CallFailedException? FindEndOfWrite(CallFailedException failure) => failure switch
     {
-        // The cluster has forgotten whether an earlier attempt took effect.
+        // The write session has expired, so the cluster no longer knows whether an earlier attempt took effect.
         { Code: ErrorCode.SessionExpired } => new(CallFailure.AnswerLost, failure.Message, failure) { Address = failure.Address },
 
-        // A proxy without its route also lacks the method, but that says nothing about an earlier attempt.
+        // A proxy without a route also appears to lack the method, but that does not prove that an earlier attempt had no effect.
         { LacksMethod: true } when rules.IsNewMethod && (Unanswered is null || failure.Code == ErrorCode.NeedsUpgrade) =>
             CallFailedException.UpgradeNeeded(),
         { IsFromStateMachine: true } or { Code: ErrorCode.TookEffect } => failure,
@@ -187,11 +201,13 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         _pauses?.Reset();
     }
 
-    /// <summary>The session orders the endpoints by their calls. A stream remembers its own failure.</summary>
+    /// <summary>
+    /// Starts a round in the session's order, which reflects only unary calls, so a stream moves its own last failed endpoint to the end.
+    /// </summary>
     private Round BeginRound() =>
         new(IsStream ? session.InOrder().OrderBy(endpoint => endpoint == _lastFailed) : session.InOrder(), Elapsed);
 
-    /// <summary>A probe gets only a share of the time, so that a hung endpoint leaves some for the others.</summary>
+    /// <summary>A probe gets only a fraction of the remaining time, so that a hung endpoint leaves time for the others.</summary>
     private TimeSpan GetProbeTimeout(Pass pass)
     {
         var left = IsStream ? Limit : TimeSpan.FromTicks(Math.Max((Limit - Elapsed).Ticks, TimeSpan.TicksPerMillisecond));
@@ -215,14 +231,20 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         return continues ? new Step.Pause(pause) : new Step.GiveUp(Conclude());
     }
 
-    /// <summary>A node that stops during the handshake looks like a mismatch of TLS settings, but only once.</summary>
+    /// <summary>
+    /// Whether another round could succeed. A TLS error is retried once, because a node that stops during the handshake looks like
+    /// mismatched TLS settings.
+    /// </summary>
     private bool MayHelpToRepeat(Round round, CallFailedException? earlierOutage) =>
         !session.TriesOnce && round.Refusal is null && Outage!.IsTemporary && !(Outage.IsTlsError && earlierOutage is { IsTlsError: true });
 
-    /// <summary>A round that the deadline cuts short would hide the cause, and could leave the outcome of a write unknown.</summary>
+    /// <summary>
+    /// Whether another round fits before the deadline. A round that is cut short would hide the cause, and could leave the outcome of a
+    /// write unknown.
+    /// </summary>
     private bool HasTimeForRound(Round last, TimeSpan pause, bool isFirst)
     {
-        // The first round is no measure for failed connections, because it includes the start of the client.
+        // After failed connections, the first round's duration is no guide, because it includes the client's startup.
         var expected = isFirst && Outage!.IsUnreachable ? TimeSpan.Zero : 1.25 * (Elapsed - last.StartedAfter);
         return Elapsed + pause + expected + s_minRound <= Limit;
     }
@@ -250,7 +272,7 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
 
         public List<CallFailedException> Failures { get; } = [];
 
-        /// <summary>The failures of the round before this one.</summary>
+        /// <summary>The failures of the previous round.</summary>
         public List<CallFailedException>? Earlier { get; set; }
 
         public CallFailedException? Refusal => Failures.Find(failure => failure.Failure == CallFailure.WrongEndpoint);
@@ -263,12 +285,12 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     }
 }
 
-/// <summary>The facts about a session that a <see cref="Failover"/> needs.</summary>
+/// <summary>The part of a <see cref="Session"/> that a <see cref="Failover"/> needs.</summary>
 internal interface IEndpointOrder
 {
     int Count { get; }
 
-    /// <summary>The time for a quick probe.</summary>
+    /// <summary>The timeout of a quick probe.</summary>
     TimeSpan ProbeTimeout { get; }
 
     /// <summary>Whether each endpoint is tried only once, even if there is time left.</summary>

@@ -5,12 +5,12 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Client.Sessions;
 
 /// <summary>
-/// Finds the leader among the endpoints, in the background. A follower must forward each write and ask for each read, so the leader
-/// answers sooner and with less work.
+/// Finds the leader among a session's endpoints in the background, so that requests can go to it directly. This is only an optimization: a
+/// follower also works, but must forward each write and confirm each linearizable read with the leader.
 /// </summary>
 internal sealed class LeaderSearch(Session session)
 {
-    /// <summary>While a client is in use, it asks this often. Between searches, it needs no knowledge of the leader to work.</summary>
+    /// <summary>How often a client that is in use searches again. Requests still work if the known leader is out of date.</summary>
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_periodWithoutLeader = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
@@ -20,13 +20,13 @@ internal sealed class LeaderSearch(Session session)
     private int _fruitlessSearches;
     private bool _isSearching;
 
-    /// <summary>The endpoint that was the leader when it was last asked, unless a call to it has failed since.</summary>
+    /// <summary>The endpoint that was the leader at the last search, unless a call to it has failed since.</summary>
     public Endpoint? Leader => Volatile.Read(ref _leader) is { IsRetired: false } leader ? leader : null;
 
-    /// <summary>Called after an endpoint has answered a request that needs the leader.</summary>
+    /// <summary>Starts a search if one is due. It is called after an endpoint has responded to a request that needs the leader.</summary>
     public void OnAnswered(Endpoint endpoint)
     {
-        // The leader may be out of this client's reach, so only the first searches follow quickly.
+        // This client may be unable to reach the leader, so only the first few unsuccessful searches are repeated quickly.
         var period = Leader is null && _fruitlessSearches < 3 ? s_periodWithoutLeader : s_period;
         var searchedAt = Volatile.Read(ref _searchedAt);
         if (searchedAt != 0 && Scheduler.Time.GetElapsedTime(searchedAt) < period) return;

@@ -12,27 +12,35 @@ namespace ActorQuorum.Client.Sessions;
 internal readonly record struct RevisionFloor(ClusterStay Stay, long Revision);
 
 /// <summary>
-/// Detects that the client's cluster has lost history that the client has seen, because files or disks were restored. It then ends the
-/// <see cref="ClusterStay"/>, so that watches, locks and local copies react as they do to a restored snapshot.
+/// Detects that the client's cluster has lost history that the client has seen, because its files or disks were restored. It then ends the
+/// current <see cref="ClusterStay"/> (the period in which the client follows one history of one cluster), so that watches, locks and local
+/// copies react as they do to a restore from backup.
 /// </summary>
 /// <remarks>
 /// Either of two facts proves a rollback:
-/// 1. A revision that the leader has confirmed is lower than one that the client saw before the request. Members cannot detect this
-///    themselves when whole disks were rolled back.
-/// 2. The client's highest revision was skipped, which a leader does when copies of data directories have elected it.
-/// Other responses only raise a suspicion, because a follower can lag and a busy cluster can be far ahead. The detector then asks the
-/// cluster for both facts in one linearizable request.
+/// <list type="number">
+/// <item>A revision that the leader has confirmed is lower than one that the client saw before the request. Members cannot detect this
+/// themselves when whole disks were rolled back.</item>
+/// <item>The client's highest revision was skipped. A leader jumps far ahead in its revisions when members that started from copied data
+/// directories have elected it.</item>
+/// </list>
+/// Other responses only raise a suspicion, because a follower can lag and a busy cluster can be far ahead. The detector then checks both
+/// facts with one linearizable request.
 /// </remarks>
 internal sealed class RollbackDetector(Session session)
 {
-    /// <summary>A skip advances by a million revisions for each second since the previous skip, so a smaller step cannot be one.</summary>
+    /// <summary>
+    /// A leader that skips revisions advances by a million for each second since its previous skip, so a smaller step cannot be a skip.
+    /// </summary>
     public const long MinSkippedRevisions = 100_000;
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(5);
 
     private int _isChecking;
 
-    /// <summary>Must be read before the request is sent, because a concurrent request can see a later revision.</summary>
+    /// <summary>
+    /// Returns the highest revision seen so far. Call it before sending a request, because a concurrent request can see a later revision.
+    /// </summary>
     public RevisionFloor GetFloor()
     {
         var stay = session.Home.Stay;
@@ -43,7 +51,7 @@ internal sealed class RollbackDetector(Session session)
     public static bool MayFollowSkip(ClusterStay stay, long revision) =>
         !stay.HasEnded && stay.SeenRevision > 0 && revision - stay.SeenRevision >= MinSkippedRevisions;
 
-    /// <summary>Like <see cref="OnResponse"/>, but ends the stay before it returns if the result alone proves a rollback.</summary>
+    /// <summary>Like <see cref="OnResponse"/>, but reports the rollback before it returns if the result alone proves one.</summary>
     public void OnResult(RevisionFloor floor, ReadOnlyMemory<byte> command, CommandResult result)
     {
         if (result.Revision > 0 && result.Revision < floor.Revision && IsConfirmed(command, result)) session.Home.OnRolledBack(floor.Stay);
@@ -58,7 +66,10 @@ internal sealed class RollbackDetector(Session session)
         else if (Interlocked.Exchange(ref _isChecking, 1) == 0) _ = CheckInBackgroundAsync(floor.Stay, revision);
     }
 
-    /// <summary>Ends the stay if its highest revision is lost, and otherwise records <paramref name="revision"/> as seen.</summary>
+    /// <summary>
+    /// Asks the cluster whether the highest seen revision is lost. If so, it reports a rollback, and otherwise it records
+    /// <paramref name="revision"/> as seen.
+    /// </summary>
     /// <exception cref="CallFailedException">The cluster has not responded.</exception>
     public async Task CheckAsync(ClusterStay stay, long revision, Deadline deadline, CancellationToken cancellationToken)
     {

@@ -4,12 +4,13 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Client.Sessions;
 
 /// <summary>
-/// A client's connections to one cluster, and what it knows about them. It learns from the results of calls and streams
-/// which endpoint to try first.
+/// The state that all calls and streams of a client share: the endpoints of its cluster, and which of them to try first. It prefers the
+/// leader or the endpoint that responded last, and moves failed endpoints to the end. Its <see cref="Runner"/> sends the calls, and
+/// <see cref="Home"/> keeps the client pinned to one cluster.
 /// </summary>
 internal sealed class Session : IEndpointOrder, IDisposable
 {
-    /// <summary>Limits the copies of slow calls that are under way, so that they add little to an overloaded cluster.</summary>
+    /// <summary>Limits the hedged copies of slow calls in flight, so that hedging adds little load to an overloaded cluster.</summary>
     private const int MaxCopies = 64;
 
     public static readonly TimeSpan UsualProbeTimeout = TimeSpan.FromSeconds(1);
@@ -25,10 +26,11 @@ internal sealed class Session : IEndpointOrder, IDisposable
     private long _answeredAt;
     private int _copies;
 
-    /// <param name="endpoints">The endpoints in the order in which they are tried at first.</param>
+    /// <summary>Creates a session without connecting.</summary>
+    /// <param name="endpoints">The endpoints, in their initial order of preference.</param>
     /// <param name="prefersLeader">Whether requests go to the leader first, once it is found.</param>
-    /// <param name="home">Shared with other sessions, or null.</param>
-    /// <param name="source">Null if the endpoints never change.</param>
+    /// <param name="home">The choice of cluster to share with other sessions, or null.</param>
+    /// <param name="source">Supplies changed endpoints at run time, or null if they never change.</param>
     public Session(IReadOnlyList<Endpoint> endpoints, bool prefersLeader = false, HomeCluster? home = null, EndpointSource? source = null)
     {
         Home = home ?? new();
@@ -47,7 +49,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
 
     public RollbackDetector Rollbacks { get; }
 
-    /// <summary>The endpoint that has got the last request, or the first one.</summary>
+    /// <summary>The endpoint that got the last request, or the first endpoint if there was none.</summary>
     public Endpoint Current
     {
         get => _lastUsed ?? Endpoints[0];
@@ -56,10 +58,10 @@ internal sealed class Session : IEndpointOrder, IDisposable
 
     public bool IsSearching => _preferred is null;
 
-    /// <summary>The endpoint for the next request, if one has answered so recently that it needs no probe.</summary>
+    /// <summary>The endpoint for the next request, if there was a response so recently that no probe is needed. Otherwise null.</summary>
     public Endpoint? Responsive => HasRecentAnswer && _preferred is { IsRetired: false } preferred ? preferred : null;
 
-    /// <summary>Why all endpoints have failed a request or a stream, unless one has answered since.</summary>
+    /// <summary>Why all endpoints failed for a request or stream, or null if one has responded since.</summary>
     public CallFailedException? Outage { get; set; }
 
     public bool TriesOnce { get; init; }
@@ -89,7 +91,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
         return _survey.MustAsk && !TriesOnce ? _survey.AdmitAsync(endpoint, rules, cancellationToken) : Task.CompletedTask;
     }
 
-    /// <summary>Records an answer of the client's cluster, on a stream or to a call.</summary>
+    /// <summary>Records a response from the client's cluster, to a call or on a stream.</summary>
     public void OnClusterAnswered(Endpoint endpoint, bool hasQuorum)
     {
         Home.HasLogin = endpoint.Login is { IsInUse: true };
@@ -98,14 +100,16 @@ internal sealed class Session : IEndpointOrder, IDisposable
         _endpoints.Follow();
     }
 
-    /// <summary>The endpoint that has answered last comes first, and those that have failed come last.</summary>
+    /// <summary>
+    /// Returns the endpoints in the order in which to try them: the preferred one first, and the most recently failed one last.
+    /// </summary>
     public IEnumerable<Endpoint> InOrder()
     {
         var preferred = _preferred;
         return Endpoints.OrderBy(endpoint => endpoint == preferred ? -1 : endpoint.FailedAt);
     }
 
-    /// <summary>Reserves a place for the copy of a call. Return it with <see cref="EndCopy"/>.</summary>
+    /// <summary>Reserves a slot for a hedged copy of a call. Release it with <see cref="EndCopy"/>.</summary>
     public bool TryBeginCopy()
     {
         if (Interlocked.Increment(ref _copies) <= MaxCopies) return true;
@@ -115,7 +119,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
 
     public void EndCopy() => Interlocked.Decrement(ref _copies);
 
-    /// <summary>If <paramref name="needsLeader"/> is set, the answer can start a search for the leader.</summary>
+    /// <summary>Records a successful call. If <paramref name="needsLeader"/> is set, this can start a search for the leader.</summary>
     public void OnAnswered(Endpoint endpoint, bool needsLeader)
     {
         endpoint.FailedAt = 0;

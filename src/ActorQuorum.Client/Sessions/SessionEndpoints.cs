@@ -3,12 +3,12 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Sessions;
 
-/// <summary>Settings whose addresses can change while the client runs.</summary>
+/// <summary>The source of a client's endpoints when they can change at run time.</summary>
 /// <param name="Read">Returns the current settings, or null if they are invalid.</param>
 /// <param name="Open">Creates the endpoint for a new address.</param>
 internal sealed record EndpointSource(Func<QuorumClientOptions?> Read, Func<string, Endpoint> Open);
 
-/// <summary>Owns the endpoints of a session, and keeps them equal to its settings.</summary>
+/// <summary>Owns the endpoints of a <see cref="Session"/>, and opens and retires them as the configured addresses change.</summary>
 internal sealed class SessionEndpoints(IReadOnlyList<Endpoint> first, EndpointSource? source, ClusterSurvey survey, HomeCluster home)
     : IDisposable
 {
@@ -21,7 +21,10 @@ internal sealed class SessionEndpoints(IReadOnlyList<Endpoint> first, EndpointSo
 
     public IReadOnlyList<Endpoint> All => _all;
 
-    /// <summary>Reads the settings at most once a second. An invalid list changes nothing, and calls that are under way continue.</summary>
+    /// <summary>
+    /// Rereads the configured addresses, at most once a second. An invalid list is ignored, and calls in flight on a removed endpoint
+    /// continue.
+    /// </summary>
     public void Follow()
     {
         var readAt = Volatile.Read(ref _readAt);

@@ -3,7 +3,10 @@ using ActorQuorum.Client.Transport;
 
 namespace ActorQuorum.Client.Sessions;
 
-/// <summary>One attempt of a call without a deadline.</summary>
+/// <summary>
+/// One attempt of a streaming call, such as a watch, on one endpoint. <see cref="CallRunner"/> passes it to the stream's code, which
+/// reports when the stream works, and replaces the attempt's connection when it ends.
+/// </summary>
 internal sealed class StreamAttempt(Endpoint endpoint, Action onWorks)
 {
     private Link _link = endpoint.Link;
@@ -27,13 +30,13 @@ internal sealed class StreamAttempt(Endpoint endpoint, Action onWorks)
         _works = true;
     }
 
-    /// <summary>Gives up the connection, because a new one may reach a better node at the same address.</summary>
+    /// <summary>Replaces the attempt's connection, because a new one may reach a healthier node behind the same address.</summary>
     public void End()
     {
         _link.Replace(_generation);
         if (endpoint.Login?.IsWaitingAt(endpoint.Calls) != true) return;
 
-        // The login uses the connection for calls.
+        // A login is pending on the connection for unary calls, so check that connection too.
         _ = endpoint.Health.CheckAsync();
         endpoint.Login.PassOverSlowAttempt(endpoint.Calls);
     }

@@ -6,22 +6,31 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Sessions;
 
-/// <summary>Watches over one attempt of a call that is safe to repeat, in case its node hangs or has lost its leader.</summary>
+/// <summary>
+/// One attempt of a retryable call, with health checks and request hedging in case its node hangs or has lost its leader.
+/// </summary>
 /// <remarks>
-/// If the endpoint fails its check while another one passes, the attempt fails. If it passes, the call may still be stuck, because the
-/// check can have reached another node behind the same address. Or the call is merely slow. So it keeps running, copies are sent beside
-/// it, and the first answer counts. A large response ends the copies, which would take half of a slow link.
+/// If there is no response after a second, two things run beside the call:
+/// <list type="number">
+/// <item>The endpoint's health is checked. If it fails while another endpoint passes, the attempt fails, so that the call moves
+/// there.</item>
+/// <item>A passing check may have reached another node behind the same load balancer, so the call can still be stuck, or merely slow. It
+/// therefore keeps running while hedged copies are sent to the same address, and the first response wins.</item>
+/// </list>
+/// Hedging stops once a response begins to arrive, because copies of a large response would compete for a slow link.
 /// </remarks>
 internal sealed class SupervisedAttempt<T>(
     Session session, Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules)
 {
-    /// <summary>A further copy replaces the oldest one, which may be stuck at the same node as the call.</summary>
+    /// <summary>
+    /// The number of hedged copies in flight. A further copy replaces the oldest, which may be stuck at the same node as the original.
+    /// </summary>
     private const int MaxCopies = 2;
 
-    /// <summary>At an address that is not known to have several nodes, a copy waits for this share of the timeout.</summary>
+    /// <summary>At an address that is not known to have several nodes, hedging starts only after this fraction of the timeout.</summary>
     private const double DoubtfulCopyAfter = 0.2;
 
-    /// <summary>After this time without an answer, the checks and copies begin.</summary>
+    /// <summary>The time without a response after which the health checks and hedging begin.</summary>
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan s_minCopyPause = TimeSpan.FromMilliseconds(500);
@@ -35,10 +44,11 @@ internal sealed class SupervisedAttempt<T>(
 
     private bool IsResponseArriving => _original?.ResponseHeadersAsync.IsCompletedSuccessfully == true;
 
-    /// <summary>A write that may have taken effect in one cluster is not copied to the next.</summary>
+    /// <summary>A write that may have taken effect in one cluster must not be hedged after the client has switched to another.</summary>
     private bool IsSafeToCopy => rules.Repetition == Repetition.Harmless || !_stay.HasEnded;
 
-    /// <exception cref="CallFailedException">The attempt has failed, or is given up.</exception>
+    /// <summary>Runs the attempt, and returns the first response.</summary>
+    /// <exception cref="CallFailedException">The attempt has failed, or was abandoned in favour of another endpoint.</exception>
     public async Task<T> RunAsync(CancellationToken cancellationToken)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -70,7 +80,7 @@ internal sealed class SupervisedAttempt<T>(
         catch (Exception e) when (_hasSentCopy && rules.Repetition == Repetition.Numbered
             && e is CallFailedException { IsFromStateMachine: false } or ObjectDisposedException)
         {
-            // The error says nothing about the other copies.
+            // The outcome is unknown, because a hedged copy may have taken effect despite this error.
             throw new CallFailedException(CallFailure.AnswerLost, e.Message, e) { Address = endpoint.Address };
         }
     }
@@ -143,7 +153,7 @@ internal sealed class SupervisedAttempt<T>(
         }
         catch (Exception e) when (e is CallFailedException or OperationCanceledException or ObjectDisposedException)
         {
-            // The call itself, or another copy, can still get an answer.
+            // The original call or another copy can still get a response.
         }
         finally
         {
@@ -151,7 +161,10 @@ internal sealed class SupervisedAttempt<T>(
         }
     }
 
-    /// <summary>Whether the original may have taken the room for this call, or a result that was too large to keep.</summary>
+    /// <summary>
+    /// Whether the original call may have caused a copy's rejection, by using up the node's capacity or by producing a result that was too
+    /// large to keep for duplicates.
+    /// </summary>
     private static bool IsDueToOriginal(CallFailedException e) =>
         e.Status?.StatusCode == StatusCode.ResourceExhausted || e.Code == ErrorCode.TookEffect;
 }

@@ -6,34 +6,37 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Client.Sessions;
 
 /// <summary>
-/// Gives each write a number in a write session, so that it is safe to repeat. A server without sessions, such as etcd, gets each write
-/// only once.
+/// Opens the client's <see cref="WriteSession"/> on demand, and gives each write a sequence number in it, so that the cluster can
+/// deduplicate retries. With a server that has no write sessions, such as etcd, writes get no number and are not retried after an unknown
+/// outcome.
 /// </summary>
 internal sealed class WriteNumbers(Session session)
 {
-    /// <summary>When to ask a cluster without sessions again, because it may have been upgraded.</summary>
+    /// <summary>
+    /// How long to remember that a cluster has no write sessions. It is asked again afterwards, because it may have been upgraded.
+    /// </summary>
     private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(5);
 
     private WriteSession? _numbers;
     private long _refusedAt;
 
-    /// <summary>Returns null unless a session is open.</summary>
+    /// <summary>Numbers a write if a write session is already open, and otherwise returns null.</summary>
     public WriteSession.Write? TryBegin() => Volatile.Read(ref _numbers)?.Begin();
 
-    /// <summary>Returns null if the write must be sent once, without a number.</summary>
+    /// <summary>Numbers a write, opening a write session if necessary. Returns null if the server has no write sessions.</summary>
     /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
     public async ValueTask<WriteSession.Write?> BeginAsync(CallRules rules, CancellationToken cancellationToken)
     {
         var hasKey = rules.IdempotencyKey is not null;
         var write = TryBegin() ?? (await OpenAsync(trustsRefusal: !hasKey, rules.Deadline, cancellationToken).AnyContext())?.Begin();
 
-        // Such a server would ignore the key.
+        // A server without write sessions would silently ignore the idempotency key, and lacks the newer methods.
         return write is null && (hasKey || rules.IsNewMethod) ? throw CallFailedException.UpgradeNeeded() : write;
     }
 
     public void OnExpired(WriteSession.Write write) => Interlocked.CompareExchange(ref _numbers, null, write.Session);
 
-    /// <summary>Returns null if the cluster has no write sessions.</summary>
+    /// <summary>Opens a write session, or returns null if the cluster does not support them.</summary>
     private async Task<WriteSession?> OpenAsync(bool trustsRefusal, Deadline deadline, CancellationToken cancellationToken)
     {
         var refusedAt = Volatile.Read(ref _refusedAt);

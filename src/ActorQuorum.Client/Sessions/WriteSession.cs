@@ -3,7 +3,11 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Sessions;
 
-/// <summary>Numbers the writes of one client (dissertation §6.3).</summary>
+/// <summary>
+/// Numbers the writes of one client, so that the cluster applies a retried write only once (the client sessions of the Raft dissertation,
+/// §6.3). Each write carries the session's ID, its own sequence number, and the lowest number that is still unfinished, below which the
+/// cluster can discard its saved results.
+/// </summary>
 /// <param name="since">A log index that was committed before the first write.</param>
 internal sealed class WriteSession(long since)
 {
@@ -12,7 +16,7 @@ internal sealed class WriteSession(long since)
     private readonly LinkedList<long> _unfinished = new();
     private long _nextNumber;
 
-    /// <summary>Numbers a new write. Dispose the result when the write will not be repeated any more.</summary>
+    /// <summary>Numbers a new write. Dispose the result when the write will no longer be retried.</summary>
     public Write Begin()
     {
         var bytes = new byte[WriteNumber.SizeBytes];
@@ -28,7 +32,7 @@ internal sealed class WriteSession(long since)
     {
         public WriteSession Session => session;
 
-        /// <summary>The encoded number.</summary>
+        /// <summary>The encoded <see cref="WriteNumber"/>, which is sent with each attempt.</summary>
         public byte[] Bytes => bytes;
 
         public void Dispose()

@@ -8,29 +8,39 @@ using Grpc.Core;
 namespace ActorQuorum.Client.Streamed;
 
 /// <summary>
-/// One stream that carries many small calls to a node (calls.proto). Callers that get their answers together also send their next calls
-/// together, because a message costs much more than a call. No call waits for a timer.
+/// Multiplexes many small reads and writes to one node over a single bidirectional gRPC stream (calls.proto), in batches, because each gRPC
+/// message costs much more than a call within it. <see cref="SmallCalls"/> opens it when calls overlap.
 /// </summary>
-/// <param name="maxIdleTime">The stream closes after this time without a new call, or if a call has waited this long.</param>
+/// <remarks>
+/// Batching uses no timer. Callers that get their responses in one batch usually send their next calls at once, so the sender waits briefly
+/// for the callers that it has just woken. The node can decline a call, which is then sent as an ordinary unary call.
+/// </remarks>
+/// <param name="maxIdleTime">The stream closes after this time without a new call, or when a call has waited this long.</param>
 internal sealed class CallStream(TimeSpan maxIdleTime)
 {
     public const int MaxRequestBytes = 16 << 10;
 
     private const int MaxCalls = 1024;
 
-    /// <summary>With one more call and all cancellations, a message stays below the node's limit of 64 KiB.</summary>
+    /// <summary>
+    /// The size at which a batch is full. Even with one more call and all cancellations, it stays below the node's limit of 64 KiB.
+    /// </summary>
     private const int FullMessageBytes = 32 << 10;
     private const int CallOverheadBytes = 64;
 
-    /// <summary>By default, nginx resets a stream whose requests exceed 1 MiB together.</summary>
+    /// <summary>
+    /// The bytes that one stream sends through a proxy, because by default nginx resets a stream whose requests total more than 1 MiB.
+    /// </summary>
     private const int MaxProxiedBytes = 768 << 10;
 
-    /// <summary>A proxy, or a program that hosts the node, checks a stream only when it opens.</summary>
+    /// <summary>
+    /// Streams are reopened at this age, because a proxy or an application that hosts the node checks a stream only when it opens.
+    /// </summary>
     private static readonly TimeSpan s_maxAge = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan s_maxOpening = TimeSpan.FromSeconds(30);
 
-    /// <summary>After this time, a call is late, and its caller begins to watch the node.</summary>
+    /// <summary>A call that takes longer is late, and its caller starts to supervise the node.</summary>
     private static readonly TimeSpan s_usualTime = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
@@ -46,7 +56,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     private long _lastSentId;
     private long _bytesLeft = long.MaxValue;
 
-    /// <summary>The callers that have their answers, and wait in the thread pool's queue.</summary>
+    /// <summary>The number of callers whose calls have completed, but which are still waiting in the thread pool's queue.</summary>
     private int _wokenCallers;
     private volatile bool _isReady;
     private volatile bool _isClosing;
@@ -57,13 +67,13 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     public bool IsClosing => _isClosing;
 
     /// <summary>
-    /// New calls wait for the woken callers, which may add theirs. They leave when they are half of all calls, so that the node works on
-    /// one half while this process works on the other.
+    /// Whether to send a batch now. New calls wait for the woken callers, which may add theirs, but only until they make up half of all
+    /// calls, so that the node works on one half while this process works on the other.
     /// </summary>
     private bool ShouldSend =>
         _cancelled.Count > 0 || (_unsent.Count > 0 && (_wokenCallers == 0 || 2 * _unsent.Count >= _open.Count + _wokenCallers));
 
-    /// <summary>Runs the stream to its end. Returns whether the node has accepted it.</summary>
+    /// <summary>Runs the stream until it ends. Returns whether the node accepted it.</summary>
     public async Task<bool> RunAsync(CallInvoker calls)
     {
         Exception failure = new IOException("the node ended the stream without a response");
@@ -91,7 +101,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         return _isReady;
     }
 
-    /// <summary>Returns null if the stream cannot take the call.</summary>
+    /// <summary>Queues a call, or returns null if the stream is not ready, is closing or is full.</summary>
     public OpenCall? TryStart(CommandKind kind, ByteString request, ByteString number, TimeSpan timeout, CancellationToken token)
     {
         if (!_isReady || token.IsCancellationRequested) return null;
@@ -122,7 +132,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         }
     }
 
-    /// <summary>Called within the lock.</summary>
+    /// <summary>Counts a caller whose continuation has been queued. The stream's lock must be held.</summary>
     public void OnCallerWoken() => _wokenCallers++;
 
     public void OnCallerResumed()
@@ -154,7 +164,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         catch (Exception e)
             when (e is RpcException or IOException or HttpRequestException or InvalidOperationException or OperationCanceledException)
         {
-            // Usually the reader fails too. But if .NET has repeated the request on a new connection, only the writer has the old one.
+            // Usually the reader fails too. But if .NET has retried the request on a new connection, only the writer still uses the old
+            // one, so let the timer reset the stream.
             lock (_gate)
             {
                 _isClosing = true;
@@ -164,7 +175,10 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         }
     }
 
-    /// <summary>Returns null when nothing will be sent any more. Until then, a call may still have to be cancelled.</summary>
+    /// <summary>
+    /// Waits for the next batch. Returns null only when the stream is closing and has no open calls, because an open call may still have to
+    /// be cancelled.
+    /// </summary>
     private async ValueTask<CallBatch?> TakeBatchAsync()
     {
         while (true)
@@ -215,7 +229,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             {
                 if (!_open.Remove(answer.Id, out var call)) continue;
 
-                // The next attempt needs another node, or a new token.
+                // Close the stream if the next attempt needs another node or a new token.
                 _isClosing |= answer.Code != 0 && (answer.Code == (int)StatusCode.Unavailable || EtcdErrors.NeedsLogin(answer.Error));
                 if (answer.Code == 0) call.End(answer.IsDeclined ? null : answer.Response, error: null);
                 else call.End(answer: null, ToException(answer));
@@ -235,7 +249,9 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
                 call.End(answer: null, error: null);
     }
 
-    /// <summary>A call that was sent may have had an effect, whatever the status of the stream says.</summary>
+    /// <summary>
+    /// Fails the calls that were sent as having an unknown outcome, whatever the stream's status says, and declines the unsent ones.
+    /// </summary>
     private void End(Exception failure)
     {
         lock (_gate)
@@ -249,7 +265,10 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         }
     }
 
-    /// <summary>Resets a stream that cannot send, or that nobody waits for any more. Its node might never end it.</summary>
+    /// <summary>
+    /// Resets a stream that never opened, cannot send or has no waiting callers, because its node might never end it. Otherwise checks the
+    /// calls.
+    /// </summary>
     private void OnTimer(AsyncDuplexStreamingCall<CallBatch, AnswerBatch> stream)
     {
         bool isUseless;
@@ -277,7 +296,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             var isStuck = _open.Values.Any(call => now - call.StartedAt >= maxIdleTime);
             if (isIdle || isStuck || Scheduler.Time.GetElapsedTime(_openedAt) >= s_maxAge)
             {
-                // The stream takes no more calls, and ends when the open ones have their answers.
+                // The stream accepts no more calls, and ends when the open ones have their responses.
                 _isClosing = true;
                 Notify();
             }

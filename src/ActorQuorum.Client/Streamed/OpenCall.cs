@@ -6,8 +6,8 @@ using Grpc.Core;
 namespace ActorQuorum.Client.Streamed;
 
 /// <summary>
-/// One call of a <see cref="CallStream"/>. Its task completes when the call has ended or is late, and never fails. So a caller needs no
-/// timer of its own to notice a node that hangs. The stream's lock guards all changes.
+/// One call in flight on a <see cref="CallStream"/>. Its task completes when the call has ended or has become late, and never faults, so a
+/// caller needs no timer of its own to notice a hung node. The stream's lock guards all changes.
 /// </summary>
 internal sealed class OpenCall(CallStream stream, StreamedCall message, DateTime startedAt, DateTime deadline)
     : TaskCompletionSource, IThreadPoolWorkItem
@@ -32,7 +32,10 @@ internal sealed class OpenCall(CallStream stream, StreamedCall message, DateTime
     public CancellationTokenRegistration CancelWith(CancellationToken token) =>
         token.UnsafeRegister(static call => ((OpenCall)call!).Cancel(), this);
 
-    /// <summary>Ends as a unary call would, or with null if the call has had no effect and must be sent as one.</summary>
+    /// <summary>
+    /// Returns the response or throws, as a unary call would. Returns null if the call was declined without effect, and must be sent as a
+    /// unary call.
+    /// </summary>
     public async Task<ByteString?> WaitForEndAsync(CancellationToken cancellationToken)
     {
         using var registration = CancelWith(cancellationToken);
@@ -47,7 +50,9 @@ internal sealed class OpenCall(CallStream stream, StreamedCall message, DateTime
         Resume();
     }
 
-    /// <summary>Does nothing if the call has already ended. Without an answer and an error, the call is declined.</summary>
+    /// <summary>
+    /// Completes the call, unless it has already ended. Passing neither a response nor an error means that the call was declined.
+    /// </summary>
     public void End(ByteString? answer, RpcException? error)
     {
         if (HasEnded) return;
@@ -58,7 +63,7 @@ internal sealed class OpenCall(CallStream stream, StreamedCall message, DateTime
         else Resume();
     }
 
-    /// <summary>The caller's code runs here. It may block, so each call has its own work item.</summary>
+    /// <summary>Runs the caller's continuation. That code may block, so each call is a separate work item.</summary>
     void IThreadPoolWorkItem.Execute()
     {
         stream.OnCallerResumed();

@@ -7,21 +7,27 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Streamed;
 
-/// <summary>A request whose method has raw messages.</summary>
+/// <summary>An encoded request, with the gRPC method that sends it as a unary call.</summary>
 internal readonly record struct RawCall(CommandKind Kind, Method<ByteString, ByteString> Method, ByteString Request);
 
 /// <summary>
-/// Sends the small calls for one node. While they overlap, it keeps a <see cref="CallStream"/> open for their first attempts.
+/// Chooses how an endpoint's small reads and writes are sent. They start as unary gRPC calls. When calls overlap, this class opens a
+/// <see cref="CallStream"/>, which batches the first attempts of later calls at a lower cost. Retries and declined calls remain unary.
 /// </summary>
 internal sealed class SmallCalls(CallInvoker calls)
 {
-    /// <summary>After a read whose answer was too large for the stream, this many reads do not try it.</summary>
+    /// <summary>
+    /// After the node has declined a read because its response was too large for the stream, this many similar reads bypass the stream.
+    /// </summary>
     private const int ReadsAfterDecline = 64;
 
-    /// <summary>The answer to a range with a higher limit would probably be declined.</summary>
+    /// <summary>The response to a range read with a higher limit would probably be too large for the stream.</summary>
     private const int MaxRangeKeys = 32;
 
-    /// <summary>When to try again after a refusal. The server may be etcd, an older release, or a node that is starting.</summary>
+    /// <summary>
+    /// How long to wait before opening a stream again after a rejection. The server may be etcd, an older release, or a node that is
+    /// starting.
+    /// </summary>
     private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan s_maxIdleTime = TimeSpan.FromSeconds(1);
@@ -34,7 +40,10 @@ internal sealed class SmallCalls(CallInvoker calls)
 
     public bool HasStream => Volatile.Read(ref _stream) is { IsReady: true, IsClosing: false };
 
-    /// <summary>Returns null if the call must use its own method. <paramref name="number"/> is null for a read.</summary>
+    /// <summary>
+    /// Starts a call on the stream, or returns null if it must be sent as a unary call. <paramref name="number"/> is a write's encoded
+    /// sequence number, and null for a read.
+    /// </summary>
     public OpenCall? TryStream(in RawCall call, byte[]? number, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (Volatile.Read(ref _stream) is not { } stream || !CanStream(call)) return null;
@@ -43,10 +52,12 @@ internal sealed class SmallCalls(CallInvoker calls)
         return stream.TryStart(call.Kind, call.Request, encoded, timeout, cancellationToken);
     }
 
-    /// <summary>Awaits the streamed attempt, if there is one. If there is none or the node declines it, uses the call's method.</summary>
+    /// <summary>
+    /// Awaits the streamed attempt <paramref name="begun"/>. If there is none, or the node declines it, makes a unary call instead.
+    /// </summary>
     public AsyncUnaryCall<ByteString> Start(in RawCall call, OpenCall? begun, CallOptions options)
     {
-        // A stream carries a write only if its number is its one header. A server without write sessions has no streams either.
+        // A stream can carry a write only if the sequence number is its only header. A server without write sessions has no streams either.
         var wantsStream = CanStream(call) && (call.Kind == CommandKind.Range || options.Headers is { Count: 1 });
         if (begun is null && !wantsStream) return calls.AsyncUnaryCall(call.Method, null, options, call.Request);
         var unary = new UnaryAttempt();
@@ -55,7 +66,9 @@ internal sealed class SmallCalls(CallInvoker calls)
             static _ => Metadata.Empty, static _ => { }, unary);
     }
 
-    /// <summary>Only a unary call passes its trace on to the server.</summary>
+    /// <summary>
+    /// Whether a call is eligible for the stream. A traced call is not, because only a unary call propagates its trace to the server.
+    /// </summary>
     private static bool CanStream(in RawCall call) =>
         call.Request.Length <= CallStream.MaxRequestBytes && Activity.Current is not { Recorded: true } && call.Kind switch
         {
@@ -118,7 +131,7 @@ internal sealed class SmallCalls(CallInvoker calls)
         var stream = new CallStream(s_maxIdleTime);
         if (Interlocked.CompareExchange(ref _stream, stream, current) != current) return;
 
-        // The stream belongs to no caller's trace.
+        // Detach, so that the stream belongs to no caller's trace.
         Scheduler.Detach(RunAsync, stream);
     }
 
@@ -127,7 +140,9 @@ internal sealed class SmallCalls(CallInvoker calls)
         if (!await stream.RunAsync(calls).AnyContext()) Volatile.Write(ref _refusedAt, Scheduler.Time.GetTimestamp());
     }
 
-    /// <summary>Shows whether a response has begun to arrive. A streamed answer has no headers.</summary>
+    /// <summary>
+    /// Exposes the response headers of the unary call, which show that a response has begun to arrive. A streamed response has none.
+    /// </summary>
     private sealed class UnaryAttempt
     {
         private static readonly Task<Metadata> s_none = Task.FromCanceled<Metadata>(new(canceled: true));

@@ -9,8 +9,8 @@ using Grpc.Core;
 namespace ActorQuorum.Client.Telemetry;
 
 /// <summary>
-/// Gives each request a span and a duration, by OpenTelemetry's conventions for database clients. They include its retries, and never
-/// have a key or a value.
+/// Records a tracing span and a duration metric for each request of a client, following OpenTelemetry's conventions for database clients.
+/// Both cover the request's retries, and neither ever includes a key or a value.
 /// </summary>
 internal sealed class TracedGateway(IStoreGateway inner, Session session) : GatewayDecorator(inner)
 {
@@ -43,7 +43,7 @@ internal sealed class TracedGateway(IStoreGateway inner, Session session) : Gate
         KeyValuePair<string, object?>[] known = [new("db.system.name", "actorquorum"), new("db.operation.name", operation)];
         var tags = new TagList(known);
 
-        // Held locks would otherwise begin a trace every two seconds.
+        // Skip background lease requests, or each held lock would start a trace every two seconds.
         var isUpkeep = Activity.Current is null
             && kind is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys;
         using var span = isUpkeep ? null : s_spans.StartActivity(operation, ActivityKind.Client, default(ActivityContext), known);

@@ -9,8 +9,9 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Client.Transport;
 
 /// <summary>
-/// Makes one gRPC call on a blocking socket of its own. .NET's HTTP/2 client needs the thread pool, so this class writes
-/// the few frames itself (RFC 9113). It decodes no headers: a call without the expected message has failed.
+/// Makes one gRPC call on its own blocking socket, so that leases can be renewed while the thread pool is starved. .NET's HTTP/2 client
+/// needs the thread pool, so this class writes the few frames itself (RFC 9113). It decodes no headers, and treats a response without a
+/// message as a rejection.
 /// </summary>
 internal static class BlockingCall
 {
@@ -35,6 +36,7 @@ internal static class BlockingCall
         WindowUpdate = 8,
     }
 
+    /// <summary>Returns the response message, an empty array if the server rejected the call, or null if it could not be reached.</summary>
     public static byte[]? Send(Dialer dialer, UrgentCall call)
     {
         try
@@ -88,7 +90,9 @@ internal static class BlockingCall
     /// <summary>A literal header without indexing (RFC 7541 §6.2.2).</summary>
     private static byte[] EncodeHeader(string name, string value) => [0, .. EncodeText(name), .. EncodeText(value)];
 
-    /// <summary>The length fills seven bits first, and continues as a varint (RFC 7541 §5.1).</summary>
+    /// <summary>
+    /// Encodes an HPACK string. Its length fills a seven-bit prefix, and any remainder follows as a varint (RFC 7541 §5.1).
+    /// </summary>
     private static byte[] EncodeText(string text)
     {
         const int FullPrefix = 127;
@@ -100,7 +104,7 @@ internal static class BlockingCall
         return bytes.ToArray();
     }
 
-    /// <summary>Returns the call's first message, or no bytes if it has none.</summary>
+    /// <summary>Returns the call's first message, or an empty array if the call ends without one.</summary>
     private static byte[] ReadMessage(Stream stream)
     {
         var header = new byte[FrameHeaderBytes];

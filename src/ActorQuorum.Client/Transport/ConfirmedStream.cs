@@ -8,8 +8,10 @@ namespace ActorQuorum.Client.Transport;
 /// send requests immediately, and a server that rejects the connection would look like one that executed a write and lost the response.
 /// </summary>
 /// <param name="inner">The connection, after the TLS handshake if there is one.</param>
-/// <param name="maxWait">When to send requests anyway. Some proxies respond only after the first request.</param>
-/// <param name="onRead">Gets the number of bytes of each read.</param>
+/// <param name="maxWait">
+/// How long to wait before sending requests anyway, because some proxies respond only after the first request.
+/// </param>
+/// <param name="onRead">Called with the number of bytes of each read.</param>
 /// <param name="createRefusal">Creates the exception for a rejected connection. It is thrown only if no request was sent.</param>
 internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int> onRead, Func<Exception?, IOException> createRefusal)
     : Stream

@@ -4,7 +4,10 @@ using System.Security.Authentication;
 
 namespace ActorQuorum.Client.Transport;
 
-/// <summary>Opens connections to a host and port. If the host has several addresses, each connection begins with the next one.</summary>
+/// <summary>
+/// Opens the TCP and TLS connections to one endpoint. If the host name resolves to several addresses, each new connection starts with the
+/// next one, so that reconnecting can reach a different node.
+/// </summary>
 internal sealed class Dialer(Uri url, TlsClient? tls, TlsSettingNames names)
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
@@ -18,7 +21,7 @@ internal sealed class Dialer(Uri url, TlsClient? tls, TlsSettingNames names)
 
     public Func<string, CancellationToken, Task<IPAddress[]>> ResolveAsync { get; init; } = Dns.GetHostAddressesAsync;
 
-    /// <summary>Why a server has probably closed a new connection.</summary>
+    /// <summary>The probable reason why the server has closed a new connection, for error messages.</summary>
     public string RefusalText => tls switch
     {
         null => $"it does not accept plaintext connections. If it needs TLS, use https:// or specify {names.Authority}",
@@ -26,7 +29,7 @@ internal sealed class Dialer(Uri url, TlsClient? tls, TlsSettingNames names)
         _ => $"it closed the connection. If it requires a client certificate, specify {names.Certificate} and {names.Key}",
     };
 
-    /// <summary>Returns the addresses in the order in which the connection with this number tries them.</summary>
+    /// <summary>Returns the addresses in the order in which connection number <paramref name="number"/> tries them.</summary>
     public static IPAddress[] Rotate(IPAddress[] addresses, uint number)
     {
         var first = (int)(number % Math.Max(1, addresses.Length));

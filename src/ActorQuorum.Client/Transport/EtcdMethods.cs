@@ -6,7 +6,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Transport;
 
-/// <summary>The methods that the client calls. Most belong to etcd's API.</summary>
+/// <summary>
+/// The gRPC method descriptors that the client calls. Most belong to etcd's API, and the rest to ActorQuorum's own services for write
+/// sessions, processors, journals and batched calls.
+/// </summary>
 internal static class EtcdMethods
 {
     private const string Package = "etcdserverpb.";
@@ -100,7 +103,9 @@ internal static class EtcdMethods
         where TResponse : class, IMessage<TResponse> =>
         new(type, Package + service, name, CreateMarshaller(requests), CreateMarshaller(responses));
 
-    /// <summary>The request is the batch of a <see cref="JournalRequest"/>, and the response stays encoded.</summary>
+    /// <summary>
+    /// Creates a journal method, which wraps the encoded command in a <see cref="JournalRequest"/> and leaves the response encoded.
+    /// </summary>
     private static Method<ByteString, ByteString> CreateForJournal(string name)
     {
         var requests = Marshallers.Create(

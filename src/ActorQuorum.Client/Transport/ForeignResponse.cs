@@ -4,16 +4,19 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Transport;
 
-/// <summary>A response without gRPC, from a proxy or a web program. Grpc.Net.Client would report its HTTP status only as text.</summary>
+/// <summary>
+/// Converts an HTTP response that is not gRPC, from a proxy or a web application, to a gRPC error that keeps the HTTP status in a trailer.
+/// The retry logic needs that status, which Grpc.Net.Client would report only as text.
+/// </summary>
 internal static class ForeignResponse
 {
     private const string StatusTrailer = "actorquorum-http-status";
 
-    /// <summary>Returns null if the error is not such a response.</summary>
+    /// <summary>Returns the HTTP status behind an error, or null if the error did not come from a non-gRPC response.</summary>
     public static int? GetHttpStatus(RpcException? error) =>
         int.TryParse(error?.Trailers.GetValue(StatusTrailer), CultureInfo.InvariantCulture, out var status) ? status : null;
 
-    /// <summary>The codes follow gRPC's table in doc/http-grpc-status-mapping.md.</summary>
+    /// <summary>Creates the error for an HTTP status, following gRPC's table in doc/http-grpc-status-mapping.md.</summary>
     public static RpcException ToException(int httpStatus)
     {
         var code = httpStatus switch
@@ -30,7 +33,7 @@ internal static class ForeignResponse
         return new(new(code, $"the response is not gRPC (HTTP status {text})"), new Metadata { { StatusTrailer, text } });
     }
 
-    /// <summary>Gives such a response the headers of a failed gRPC call.</summary>
+    /// <summary>If <paramref name="response"/> is not gRPC, replaces its headers with those of a failed gRPC call.</summary>
     public static void Mark(HttpResponseMessage response)
     {
         if (response.Headers.NonValidated.Contains("grpc-status") || IsGrpc(response)) return;

@@ -5,7 +5,11 @@ using Grpc.Net.Client;
 
 namespace ActorQuorum.Client.Transport;
 
-/// <summary>A channel over HTTP/2. It adds the token to each call, and sends the call on the current connection.</summary>
+/// <summary>
+/// The production <see cref="IChannel"/>: gRPC over HTTP/2 to one address. It acts as the gRPC channel's message handler, so that it can
+/// add the authentication token, the expected cluster and the trace context to each call, and can switch later calls to a new connection
+/// while running calls keep the old one.
+/// </summary>
 internal sealed class HttpChannel : HttpMessageHandler, IChannel
 {
     private readonly Dialer _dialer;
@@ -19,7 +23,9 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
     private uint _dials;
     private long _receivedBytes;
 
-    /// <remarks>By default, answers have no limit: when a large one arrives, the server has already executed the request.</remarks>
+    /// <remarks>
+    /// By default, responses have no size limit, because the server has already executed the request when a large response arrives.
+    /// </remarks>
     public HttpChannel(Dialer dialer, TokenSource? tokens, int? maxAnswerBytes, MarkSource? marks = null)
     {
         _dialer = dialer;
@@ -109,7 +115,7 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
         {
             UseProxy = false,
 
-            // The handler would begin a trace for each renewal and each check. A request has the client's own span instead.
+            // The handler would start a trace for each lease renewal and health check. Requests get the client's own span instead.
             ActivityHeadersPropagator = null,
 
             // Use pings to detect a paused node. Its connections stay open, so a call without a deadline would otherwise hang.

@@ -3,12 +3,13 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Client.Transport;
 
 /// <summary>
-/// A handler with one connection, which is disposed after its last use. A disposed handler still delivers the responses that have begun,
-/// but it sends no more pings. So a call without a deadline counts as a use until its end.
+/// One reference-counted HTTP/2 connection of an <see cref="HttpChannel"/>, which is disposed when the channel has replaced it and its last
+/// call has ended. A disposed handler still delivers responses that have begun, but stops sending keep-alive pings, so a call without a
+/// deadline holds a reference until it ends.
 /// </summary>
 internal sealed class HttpConnection(SocketsHttpHandler handler) : HttpMessageInvoker(handler)
 {
-    /// <summary>The channel counts as one use, until it replaces this connection.</summary>
+    /// <summary>The channel holds one reference until it replaces this connection.</summary>
     private int _uses = 1;
     private long _progressAt = Scheduler.Time.GetTimestamp();
     private volatile bool _hasResponded;
@@ -23,7 +24,7 @@ internal sealed class HttpConnection(SocketsHttpHandler handler) : HttpMessageIn
 
     public void OnResponse() => _hasResponded = true;
 
-    /// <summary>The handler dials again by itself when its socket has closed.</summary>
+    /// <summary>Marks the connection as opening again, because the handler reconnects by itself when its socket has closed.</summary>
     public void OnDial()
     {
         _hasResponded = false;
@@ -37,7 +38,7 @@ internal sealed class HttpConnection(SocketsHttpHandler handler) : HttpMessageIn
         if (Interlocked.Decrement(ref _uses) == 0) Dispose();
     }
 
-    /// <summary>Adds a use that ends when the response is disposed.</summary>
+    /// <summary>Adds a reference that is released when <paramref name="response"/> is disposed.</summary>
     public void KeepFor(HttpResponseMessage response)
     {
         var content = new KeepingContent(response.Content.ReadAsStream(), this);

@@ -3,17 +3,23 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Transport;
 
-/// <summary>Returns the token that a call of a method must carry, or null.</summary>
+/// <summary>Returns the authentication token for a call of a gRPC method, or null if it needs none.</summary>
 /// <exception cref="RpcException">The login failed.</exception>
 internal delegate ValueTask<string?> TokenSource(string method, bool isProbe, CancellationToken cancellationToken);
 
-/// <summary>Opens a channel to an address. Without a user, there is no source of tokens.</summary>
+/// <summary>Opens a channel to an address. <paramref name="tokens"/> is null if the client has no user.</summary>
 internal delegate IChannel ChannelFactory(string address, TokenSource? tokens, MarkSource marks);
 
-/// <summary>Returns the mark of the client's cluster, or null. A channel adds it to each call that has none.</summary>
+/// <summary>
+/// Returns the header value that identifies the client's cluster, or null. A channel adds it to each call that lacks it, so that nodes of
+/// other clusters reject the call.
+/// </summary>
 internal delegate string? MarkSource();
 
-/// <summary>Carries calls to one address, over one connection at a time. This is all that the simulator replaces in the client.</summary>
+/// <summary>
+/// Carries gRPC calls to one address, over one connection at a time. It is the only part of the client that the deterministic simulation
+/// replaces.
+/// </summary>
 internal interface IChannel : IDisposable
 {
     /// <summary>Marks a call that must not wait for a login.</summary>
@@ -21,10 +27,10 @@ internal interface IChannel : IDisposable
 
     CallInvoker Calls { get; }
 
-    /// <summary>If this is false, no call can have had an effect.</summary>
+    /// <summary>Whether any connection was ever established. If not, no call can have had an effect.</summary>
     bool HasEverConnected { get; }
 
-    /// <summary>Whether the connection has had no response yet, but its handshake has made a step within the time for a dial.</summary>
+    /// <summary>Whether the connection has had no response yet, but its handshake has made progress within the connect timeout.</summary>
     bool IsOpening { get; }
 
     /// <summary>The bytes that have arrived on all connections, including parts of messages.</summary>
@@ -33,19 +39,22 @@ internal interface IChannel : IDisposable
     /// <summary>Gives later calls a new connection, which may reach another node. Running calls keep the old one.</summary>
     void Reconnect();
 
-    /// <summary>Makes one attempt on a connection of its own. It may block the calling thread.</summary>
+    /// <summary>Makes one attempt on a separate connection without using the thread pool. It may block the calling thread.</summary>
     void CallWithoutPool(UrgentCall call);
 }
 
+/// <summary>A gRPC call that must work while the thread pool is starved, such as a lease renewal.</summary>
 /// <param name="Method">The path of the gRPC method.</param>
 /// <param name="Request">The encoded message.</param>
 /// <param name="Token">The token of the current login, or null.</param>
-/// <param name="DialNumber">Selects one of a name's addresses.</param>
-/// <param name="Timeout">The time for the connection and the answer.</param>
-/// <param name="Done">Gets the answer. It is empty if the server has refused the call, and null if the server was not reached.</param>
+/// <param name="DialNumber">Selects one of the IP addresses of the host name.</param>
+/// <param name="Timeout">The time limit for connecting and getting the response.</param>
+/// <param name="Done">
+/// Called with the response, which is empty if the server rejected the call, and null if the server was not reached.
+/// </param>
 internal sealed record UrgentCall(string Method, byte[] Request, string? Token, uint DialNumber, TimeSpan Timeout, Action<byte[]?> Done)
 {
-    /// <summary>The client's cluster. A restored copy of it has the same leases.</summary>
+    /// <summary>The cluster that must handle the call. It is checked because a restored copy of the cluster has the same leases.</summary>
     public ClusterMark? Cluster { get; init; }
 }
 

@@ -2,10 +2,13 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Transport;
 
-/// <summary>A channel whose connections are numbered, so that many failures of one connection replace it only once.</summary>
+/// <summary>
+/// Wraps an endpoint's channel with a generation counter for its connection, so that when many calls fail on the same connection, it is
+/// replaced only once.
+/// </summary>
 internal sealed class Link(IChannel channel)
 {
-    /// <summary>Limits the handshakes of a client while no node has a leader.</summary>
+    /// <summary>The minimum time between replacements, which limits a client's handshakes while no node has a leader.</summary>
     private static readonly TimeSpan s_minAge = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
@@ -24,7 +27,7 @@ internal sealed class Link(IChannel channel)
         {
             if (generation != _generation || (_replacedAt is { } at && Scheduler.Time.GetElapsedTime(at) < s_minAge)) return;
 
-            // A handshake with a distant node takes longer than a check. It would never end if each check began it again.
+            // Let a handshake finish. With a distant node it takes longer than a health check, and would otherwise be restarted forever.
             if (channel.IsOpening) return;
             _replacedAt = Scheduler.Time.GetTimestamp();
             channel.Reconnect();

@@ -11,10 +11,13 @@ internal sealed record TlsSettingNames(string Authority, string Certificate, str
     public static TlsSettingNames Default { get; } = new("AuthorityFile", "CertificateFile", "KeyFile");
 }
 
-/// <summary>TLS for connections to nodes: the trusted certificate authorities and the client certificate.</summary>
+/// <summary>
+/// Performs the client's TLS handshakes with nodes, using the configured CAs and client certificate, and explains why a handshake or a
+/// server certificate was rejected.
+/// </summary>
 internal sealed class TlsClient
 {
-    // A new connection uses the files as they are then, so that they can be renewed while the program runs.
+    // Each new connection uses the current contents of the files, so that they can be renewed while the application runs.
     private readonly ReloadedFiles<X509ChainPolicy>? _trust;
     private readonly ReloadedFiles<SslStreamCertificateContext>? _certificate;
     private readonly TlsSettingNames _names;
@@ -26,7 +29,9 @@ internal sealed class TlsClient
         _names = names;
     }
 
-    /// <summary>Accepts a server's certificate that the authorities have not signed. It must still be for the host.</summary>
+    /// <summary>
+    /// An additional check that can accept a server certificate which the CAs have not signed. The host name must still match.
+    /// </summary>
     public Func<X509Certificate2, X509Chain?, bool>? AlsoTrusts { get; set; }
 
     public bool HasCertificate => _certificate is not null;
@@ -36,6 +41,7 @@ internal sealed class TlsClient
     /// <summary>Uses the system trust store and no client certificate.</summary>
     public static TlsClient CreateDefault(TlsSettingNames names) => new(null, null, names);
 
+    /// <summary>Loads the CA, certificate and key files.</summary>
     /// <returns>Null if no files are specified. In that case, TLS is used only for https:// endpoints.</returns>
     /// <exception cref="ArgumentException">A file cannot be used.</exception>
     public static TlsClient? Read(string? authority, string? certificate, string? key, TlsSettingNames names, string? password = null)
@@ -53,6 +59,7 @@ internal sealed class TlsClient
             names);
     }
 
+    /// <summary>Performs the TLS handshake on a new connection.</summary>
     /// <exception cref="IOException">The server has no valid certificate, or does not support TLS.</exception>
     public async Task<SslStream> HandshakeAsync(Stream connection, string host, CancellationToken cancellationToken)
     {
@@ -74,7 +81,9 @@ internal sealed class TlsClient
         }
     }
 
-    /// <summary><paramref name="onRefused"/> gets the reason if the server's certificate is refused.</summary>
+    /// <summary>
+    /// Creates the handshake options. <paramref name="onRefused"/> is called with the reason if the server's certificate is rejected.
+    /// </summary>
     public SslClientAuthenticationOptions CreateOptions(string host, Action<string>? onRefused = null) => new()
     {
         TargetHost = host,
@@ -102,7 +111,7 @@ internal sealed class TlsClient
         }
     }
 
-    /// <summary>Returns why a server's certificate is refused, or null.</summary>
+    /// <summary>Returns why a server's certificate is rejected, or null if it is valid.</summary>
     private string? Validate(string host, X509Certificate? presented, X509Chain? chain, SslPolicyErrors errors)
     {
         if (presented is not X509Certificate2 certificate) return "it has no certificate";

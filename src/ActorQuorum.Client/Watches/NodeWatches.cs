@@ -5,18 +5,23 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Client.Watches;
 
-/// <summary>The watches that a <see cref="WatchStream"/> has asked for on its current connection, with their ids.</summary>
+/// <summary>
+/// Tracks the watches that a <see cref="WatchStream"/> has requested on its current connection: it assigns their IDs, builds their create
+/// requests, and matches the node's responses to them.
+/// </summary>
 internal sealed class NodeWatches
 {
-    /// <summary>Stands for a ping among the unconfirmed watches.</summary>
+    /// <summary>Represents a ping in the queue of unconfirmed requests. A ping is a create request that the node always rejects.</summary>
     public const long PingId = long.MinValue;
 
-    /// <summary>The id in a report of progress for the whole stream.</summary>
+    /// <summary>The watch ID of a progress notification that applies to the whole stream.</summary>
     private const long AllWatches = -1;
 
     private readonly Dictionary<long, SharedWatch> _byId = [];
 
-    /// <summary>A node answers the requests for new watches in their order, and a refusal has no id.</summary>
+    /// <summary>
+    /// The IDs of the create requests that await a response. They are matched by order, because a rejection carries no ID.
+    /// </summary>
     private readonly Queue<long> _unconfirmed = new();
     private long _lastId;
     private long _lastConfirmedId;
@@ -53,7 +58,10 @@ internal sealed class NodeWatches
         };
     }
 
-    /// <summary>Returns the id that a response is meant for. The stream's progress applies only to the watches that the node has.</summary>
+    /// <summary>
+    /// Returns the ID of the watch that a response is for. A stream-wide progress notification advances only the watches that the node has
+    /// confirmed.
+    /// </summary>
     public long OnResponse(WatchResponse response)
     {
         var id = response.Created ? _unconfirmed.Dequeue() : response.WatchId;

@@ -12,15 +12,20 @@ internal enum WatchDetails : byte
     None = 0,
     PreviousValues = 1,
 
-    /// <summary>The node may split a revision. Such a watch cannot pause, so its slow reader holds up the whole stream.</summary>
+    /// <summary>
+    /// The node may split a revision across responses. Such a watch cannot be paused, so a slow reader blocks its whole stream.
+    /// </summary>
     Fragments = 2,
 }
 
-/// <summary>One watch of a <see cref="WatchStream"/>, with the responses that its reader has not taken yet.</summary>
+/// <summary>
+/// One of the watches that are multiplexed on a <see cref="WatchStream"/>: its keys, the revision from which it resumes, and a bounded
+/// buffer of the responses that its reader has not consumed yet.
+/// </summary>
 /// <remarks>The lock of the client's <see cref="WatchBuffers"/> guards all members.</remarks>
 internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStream stream)
 {
-    /// <summary>The memory of an event besides its keys and values.</summary>
+    /// <summary>The estimated memory of an event, not counting its keys and values.</summary>
     private const int EventBytes = 300;
 
     private Queue<(WatchResponse Response, int SizeBytes)>? _unread;
@@ -31,7 +36,9 @@ internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStre
 
     public WatchDetails Details { get; init; }
 
-    /// <summary>The stay whose cluster has counted the watch's revisions.</summary>
+    /// <summary>
+    /// Identifies the cluster history that the watch's revisions belong to. The watch fails if that cluster is replaced or rolled back.
+    /// </summary>
     public required ClusterStay Stay { get; init; }
 
     public WatchStream Stream { get; set; } = stream;
@@ -42,17 +49,19 @@ internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStre
     /// <summary>The id on the stream's current connection, or zero if the node does not have this watch.</summary>
     public long Id { get; set; }
 
-    /// <summary>Whether the watch waits for its reader before it gets further events.</summary>
+    /// <summary>Whether the watch was cancelled at the node because its buffer is full. It resumes when its reader has caught up.</summary>
     public bool IsPaused { get; set; }
 
     public bool HasRetriedLogin { get; set; }
 
-    /// <summary>The reader gets it after the unread responses.</summary>
+    /// <summary>The error that has ended the watch. The reader gets it after the buffered responses.</summary>
     public Exception? Failure { get; private set; }
 
     public bool HasUnread => _unread is not null;
 
-    /// <summary>Returns false if the reader is too far behind. A watch always has room for one response.</summary>
+    /// <summary>
+    /// Buffers a response, or returns false if the reader is too far behind. An empty buffer always accepts one response.
+    /// </summary>
     public bool TryAdd(WatchResponse response, WatchBuffers buffers)
     {
         var sizeBytes = (int)Math.Min(int.MaxValue, response.CalculateSize() + ((long)EventBytes * response.Events.Count));
@@ -98,12 +107,17 @@ internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStre
     }
 }
 
-/// <summary>Counts the unread responses of all watches of a client.</summary>
+/// <summary>
+/// The memory budget for the unread responses of all watches of a client, and the lock and counters that their streams share.
+/// </summary>
 internal sealed class WatchBuffers
 {
     public const long MaxBytes = 64 << 20;
 
-    /// <summary>A node keeps no history for a paused watch, so a compaction can overtake only a reader that is this far behind.</summary>
+    /// <summary>
+    /// The buffer limit of one watch. A node keeps no history for a paused watch, so a reader that falls this far behind can be overtaken
+    /// by a compaction.
+    /// </summary>
     public long MaxBytesOfOne { get; init; } = 16 << 20;
 
     /// <summary>Guards this object, the streams and their watches.</summary>
@@ -111,7 +125,7 @@ internal sealed class WatchBuffers
 
     public long UsedBytes { get; set; }
 
-    /// <summary>The streams that take no new watches.</summary>
+    /// <summary>The number of streams that accept no new watches, and close with their last one.</summary>
     public int SplitOffStreams { get; set; }
 
     /// <summary>How many responses with events have arrived.</summary>

@@ -8,14 +8,15 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Client.Watches;
 
 /// <summary>
-/// The watches of a client. They share a few streams, on a connection of their own. Locks and local copies each have a stream, so that
-/// they never wait behind other watches.
+/// Multiplexes all watches of a client over a few <see cref="WatchStream"/>s, and exposes each watch as an asynchronous sequence. Ordinary
+/// watches are spread round-robin over four streams. The watches of locks and those of local copies each have a separate stream, so that
+/// they never wait behind other watches' events.
 /// </summary>
 internal sealed class SharedWatches(Session session, WatchBuffers buffers)
 {
     public const int OrdinaryStreams = 4;
 
-    /// <summary>A node ends the whole stream at a request of over 64 KiB.</summary>
+    /// <summary>The limit on a watch's keys, because a node ends the whole stream when a request exceeds 64 KiB.</summary>
     public const int MaxKeyBytes = 63 << 10;
 
     private readonly WatchStream?[] _streams = new WatchStream?[OrdinaryStreams + 2];
@@ -30,7 +31,7 @@ internal sealed class SharedWatches(Session session, WatchBuffers buffers)
     {
         ThrowIfTooLong(keys);
 
-        // With a known revision, the watch can resume on another node even before its first event.
+        // Resolve "now" to a revision first, so that the watch can resume on another node even before its first event.
         if (fromRevision == 0) fromRevision = await starts.ReadAsync(keys).WaitAsync(cancellationToken).AnyContext() + 1;
         var watch = Open(keys, fromRevision, kind, WatchDetails.PreviousValues);
         try
@@ -49,7 +50,9 @@ internal sealed class SharedWatches(Session session, WatchBuffers buffers)
         }
     }
 
-    /// <summary>Returns etcd's responses that have events. <paramref name="fromRevision"/> must be positive.</summary>
+    /// <summary>
+    /// Watches keys, and returns etcd's raw responses that have events. <paramref name="fromRevision"/> must be positive.
+    /// </summary>
     public async IAsyncEnumerable<WatchResponse> ReadResponsesAsync(
         KeyInterval keys, long fromRevision, WatchKind kind, WatchDetails details,
         [EnumeratorCancellation] CancellationToken cancellationToken)
@@ -102,7 +105,10 @@ internal sealed class SharedWatches(Session session, WatchBuffers buffers)
         }
     }
 
-    /// <summary>Returns the next response, or else a task that completes when there is one.</summary>
+    /// <summary>
+    /// Returns the next buffered response. If there is none, it returns null and sets <paramref name="arrival"/> to a task that completes
+    /// when one arrives.
+    /// </summary>
     private WatchResponse? Take(SharedWatch watch, out Task? arrival, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();

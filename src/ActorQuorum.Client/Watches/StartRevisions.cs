@@ -4,8 +4,11 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Watches;
 
-/// <summary>Reads the current revision for watches that begin now. All that begin during one read share the next one.</summary>
-/// <param name="read">Reads the revision, with the permission for the given keys.</param>
+/// <summary>
+/// Reads the cluster's current revision for watches that start at the present, so that they can resume on another node without missing
+/// events. The reads are coalesced: all watches that start during one read share the next one.
+/// </summary>
+/// <param name="read">Reads the current revision through the given keys, which the user must have permission to read.</param>
 internal sealed class StartRevisions(Func<KeyInterval, Task<long>> read)
 {
     private readonly Lock _gate = new();
@@ -29,7 +32,9 @@ internal sealed class StartRevisions(Func<KeyInterval, Task<long>> read)
         return waiter.Task;
     }
 
-    /// <summary>Completes when each watch of these keys that has begun so far has its revision, or has failed.</summary>
+    /// <summary>
+    /// Completes when every pending watch that overlaps <paramref name="written"/> has its start revision, or has failed.
+    /// </summary>
     public Task WaitForAsync(WrittenKeys written)
     {
         lock (_gate) return (_next.FindLast(IsAffected) ?? _reading.FindLast(IsAffected))?.Task ?? Task.CompletedTask;
@@ -47,7 +52,7 @@ internal sealed class StartRevisions(Func<KeyInterval, Task<long>> read)
                 var reading = read(batch[done].Keys);
                 await ((Task)reading).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
 
-                // The user may be permitted to read the keys of the others.
+                // A permission error applies only to this watch, because the user may be allowed to read the other watches' keys.
                 var end = reading.Exception?.InnerException is QuorumException { IsKeyDenied: true } ? done + 1 : batch.Count;
                 while (done < end) batch[done++].SetFromTask(reading);
             }

@@ -5,15 +5,16 @@ using Google.Protobuf;
 namespace ActorQuorum.Client.Watches;
 
 /// <summary>
-/// Decides when a stream of watches sends a ping, and when its node counts as silent. The pings also keep a proxy from cutting a quiet
-/// stream. It counts ticks instead of time, so that a pause of this process does not count against the node.
+/// The heartbeat of a <see cref="WatchStream"/>: decides when to ping the node, when to request a progress notification, and when the node
+/// counts as unresponsive. The pings also keep a proxy from closing an idle stream. It counts timer ticks instead of elapsed time, so that
+/// a pause of this process is not blamed on the node.
 /// </summary>
 internal sealed class StreamPulse(WatchKind kind = WatchKind.Ordinary)
 {
     private const int TicksForPong = 3;
     private const int MaxDoublings = 6;
 
-    /// <summary>More than pings and their answers take in one tick.</summary>
+    /// <summary>The bytes per tick that show a response in transit. Pings and their replies take fewer.</summary>
     private const int MinProgressBytes = 4 << 10;
 
     private long _askedAtRevision;
@@ -29,24 +30,29 @@ internal sealed class StreamPulse(WatchKind kind = WatchKind.Ordinary)
     public static TimeSpan Period { get; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// A watch that every release, and etcd, refuses at once without ending the stream. A request for progress can stay unanswered, and
-    /// costs the node time for each watch.
+    /// The ping: an invalid create request, which etcd and every release reject immediately without ending the stream. A progress request
+    /// would not do, because it can go unanswered and costs the node time for each watch.
     /// </summary>
     public static WatchRequest Ping { get; } = new()
     {
         CreateRequest = new() { Key = ByteString.CopyFrom(1), RangeEnd = ByteString.CopyFrom(1), StartRevision = -1 },
     };
 
-    /// <summary>Like <see cref="Ping"/>, but a node of this release first checks that it is up to date.</summary>
+    /// <summary>Like <see cref="Ping"/>, but a node that supports it first checks that it is up to date.</summary>
     public static WatchRequest StrictPing { get; } =
         new() { CreateRequest = new(Ping.CreateRequest) { StartRevision = ReadProbe.StrictPing } };
 
     public bool IsSilent => _quietTicks >= (TicksPerPing + TicksForPong) << (_hasHeard ? _doublings : 0);
 
-    /// <summary>A local copy must be quicker, because its node may have been behind for a while before it fell silent.</summary>
+    /// <summary>
+    /// The stream of local copies pings more often, because its node may have been lagging for a while before it fell silent.
+    /// </summary>
     private int TicksPerPing => kind == WatchKind.Unbroken ? 1 : 2;
 
-    /// <summary>If bytes arrive that belong to no whole response, a large one is on its way, and the node is not silent.</summary>
+    /// <summary>
+    /// Advances the heartbeat by one tick. Bytes that arrive without completing a response mean that a large response is in transit, so the
+    /// node is not silent.
+    /// </summary>
     /// <param name="bytes">The bytes that the channel has received so far.</param>
     /// <param name="responses">The responses with events that all streams of the client have received so far.</param>
     public void OnTick(long bytes, long responses)
@@ -66,19 +72,24 @@ internal sealed class StreamPulse(WatchKind kind = WatchKind.Ordinary)
         return true;
     }
 
-    /// <summary>A quiet watch must keep up with the store's revision, or it could not resume after a compaction.</summary>
+    /// <summary>
+    /// Requests a progress notification if the store's revision has changed, because an idle watch that lags behind could not resume after
+    /// a compaction.
+    /// </summary>
     public void OnPong(long revision)
     {
         _wantsProgress = revision != _askedAtRevision;
         _askedAtRevision = revision;
     }
 
-    /// <summary>A new watch can begin far behind the store's revision.</summary>
+    /// <summary>Makes the next ping reply request progress, because a new watch can start far behind the store's revision.</summary>
     public void OnWatchCreated() => _askedAtRevision = 0;
 
     public bool TryAskForProgress() => Interlocked.Exchange(ref _wantsProgress, false);
 
-    /// <summary>This node gets no changes, so its answer does not end the silence.</summary>
+    /// <summary>
+    /// Handles a ping reply from a node without a leader. It does not count as a sign of life, because that node receives no changes.
+    /// </summary>
     public void OnPongWithoutLeader() => _awaitsPong = false;
 
     public void OnResponse(bool isPong)
@@ -90,7 +101,10 @@ internal sealed class StreamPulse(WatchKind kind = WatchKind.Ordinary)
         _doublings = 0;
     }
 
-    /// <summary>A node that fell silent may have been reading a huge response. The next attempt gets more time, until a pong.</summary>
+    /// <summary>
+    /// Resets the heartbeat for the next connection. After a silence, the timeout doubles until a ping is answered, because the node may
+    /// have been busy reading a huge response.
+    /// </summary>
     public void OnEnded()
     {
         if (kind != WatchKind.Unbroken && IsSilent && _hasHeard) _doublings = Math.Min(_doublings + 1, MaxDoublings);

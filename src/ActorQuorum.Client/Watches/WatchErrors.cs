@@ -5,6 +5,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Watches;
 
+/// <summary>
+/// Creates the errors of a <see cref="WatchStream"/>: the public ones that end a watch, and the internal ones that make the stream fail
+/// over.
+/// </summary>
 internal static class WatchErrors
 {
     public static QuorumException Refused(Endpoint endpoint, KeyInterval keys, string reason, Exception? cause)

@@ -10,22 +10,30 @@ using Grpc.Core;
 namespace ActorQuorum.Client.Watches;
 
 /// <summary>
-/// Carries many watches on one gRPC stream, and resumes them on another node when it breaks. The stream is always read at once. The watch
-/// of a slow reader is cancelled at the node, and created again when the reader has caught up.
+/// Multiplexes many watches on one of etcd's gRPC watch streams, and resumes each from its next revision on another node when the stream
+/// breaks or its node falls silent.
 /// </summary>
-/// <remarks>Callers of the public methods hold the lock of the <see cref="WatchBuffers"/>.</remarks>
+/// <remarks>
+/// <para>Responses are read immediately into each watch's buffer, so that a slow reader does not block the others. When a buffer is full,
+/// that watch is cancelled at the node, and created again once its reader has caught up.</para>
+/// <para>A stream's authentication token is fixed when it opens. When the node no longer accepts the token, the stream is split off: it
+/// keeps its existing watches, and a successor stream gets the new ones.</para>
+/// <para>Callers of the public methods must hold the lock of the <see cref="WatchBuffers"/>.</para>
+/// </remarks>
 internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKind kind, TimeSpan patience)
 {
     private const int MaxUnconfirmed = 1024;
 
-    /// <summary>Beyond this many in a client, a stream with an old token moves all its watches to a new connection.</summary>
+    /// <summary>
+    /// The limit per client. Beyond it, a stream with an expired token moves all its watches to a new connection instead of splitting off.
+    /// </summary>
     private const int MaxSplitOffStreams = 64;
 
     private static readonly WriteOptions s_moreFollow = new(WriteFlags.BufferHint);
 
     private readonly HashSet<SharedWatch> _watches = [];
 
-    // These describe the current connection.
+    // The following fields describe the current connection.
     private readonly NodeWatches _atNode = new();
     private readonly Queue<SharedWatch> _toCreate = new();
     private readonly Queue<long> _toCancel = new();
@@ -35,16 +43,16 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private readonly StreamPulse _pulse = new(kind);
     private bool _isRunning;
 
-    /// <summary>The watch with fragments whose reader the stream waits for, or null.</summary>
+    /// <summary>The fragmented watch, which cannot be paused, whose reader the stream is waiting for. Otherwise null.</summary>
     private SharedWatch? _awaited;
 
-    /// <summary>Whether the stream ends with its last watch, because no new watch can get it.</summary>
+    /// <summary>Whether the stream accepts no new watches, and therefore closes with its last one.</summary>
     private bool _isSplitOff;
 
-    /// <summary>Takes the new watches once the node no longer accepts the token with which this stream was opened.</summary>
+    /// <summary>The stream that gets the new watches once the node no longer accepts this stream's token.</summary>
     private WatchStream? _successor;
 
-    /// <summary>The stream that takes new watches instead of this one, or this one.</summary>
+    /// <summary>The last stream in the chain of successors, which may be this one.</summary>
     public WatchStream Newest => _successor is null ? this : _successor = _successor.Newest;
 
     public void Add(SharedWatch watch)
@@ -57,7 +65,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         _ = Scheduler.Run(RunAsync);
     }
 
-    /// <summary>The watch's reader has taken all responses.</summary>
+    /// <summary>Called when a watch's reader has consumed all buffered responses. Resumes the watch if it was paused.</summary>
     public void OnCaughtUp(SharedWatch watch)
     {
         StopAwaiting(watch);
@@ -122,7 +130,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         Activity.Current = null;
         try
         {
-            // The pulse finds a silent node, so the stream needs no probes.
+            // The heartbeat detects a silent node, so the stream needs no probes.
             var rules = new CallRules(Repetition.Stream, Deadline.After(patience)) { SkipsProbes = true, AdmitsItself = true };
             await session.Runner.StreamAsync(AttemptAsync, rules, Scheduler.Time, CancellationToken.None).AnyContext();
         }
@@ -136,7 +144,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         }
     }
 
-    /// <summary>Returns only when no watch is left.</summary>
+    /// <summary>Runs the stream on one endpoint. Returns only when no watch is left, and otherwise throws to request a retry.</summary>
     private async Task<bool> AttemptAsync(StreamAttempt attempt)
     {
         var serving = ServeAsync(attempt);
@@ -159,7 +167,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         if (_isSplitOff) buffers.SplitOffStreams--;
     }
 
-    /// <summary>Returns when the connection has failed, or is of no further use.</summary>
+    /// <summary>Reads responses until the connection fails or is no longer needed.</summary>
     private async Task ServeAsync(StreamAttempt attempt)
     {
         await session.AdmitAsync(attempt.Endpoint, new(Repetition.Stream, default), CancellationToken.None).AnyContext();
@@ -195,7 +203,10 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         }
     }
 
-    /// <summary>Ends the stream if its node is silent while it has watches, or if its address has left the settings.</summary>
+    /// <summary>
+    /// Drives the heartbeat, and ends the stream if its node is silent while it has watches, or if its address is removed from the
+    /// settings.
+    /// </summary>
     private async Task TickAsync(Endpoint endpoint, IChannel channel, CancellationTokenSource ended)
     {
         for (var isSilent = false; !isSilent && !endpoint.IsRetired;)
@@ -229,7 +240,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         await ended.SignalAsync().AnyContext();
     }
 
-    /// <summary>Returns null if the stream is no longer needed.</summary>
+    /// <summary>Returns the requests to send next, or null if the stream is no longer needed.</summary>
     private List<WatchRequest>? TakeRequests()
     {
         lock (buffers.Gate)
@@ -247,7 +258,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         }
     }
 
-    /// <summary>Returns false if the stream needs a new login.</summary>
+    /// <summary>Dispatches a response to its watch. Returns false if the stream must reconnect with a new token.</summary>
     private bool TryHandle(Endpoint endpoint, WatchResponse response)
     {
         var id = _atNode.OnResponse(response);
@@ -282,7 +293,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         }
         else if (response.Events.Count == 0 || watch.TryAdd(response, buffers))
         {
-            // Nodes of earlier releases can report progress for a revision before the last event.
+            // Never move backwards, because nodes of older releases can report progress for a revision before the last event.
             watch.Next = Math.Max(watch.Next, WatchProtocol.GetNextRevision(response));
             if (watch.HasUnread && watch.Details.HasFlag(WatchDetails.Fragments)) _awaited = watch;
         }
@@ -295,7 +306,10 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         return true;
     }
 
-    /// <summary>The node checks a token only when it creates a watch, so the watches that it has can stay.</summary>
+    /// <summary>
+    /// Moves a watch to a successor stream with a new token. The existing watches can stay, because the node checks the token only when it
+    /// creates a watch.
+    /// </summary>
     private bool TryMoveToNewLogin(SharedWatch watch)
     {
         watch.HasRetriedLogin = true;
@@ -341,7 +355,10 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         foreach (var watch in _watches.Where(watch => !watch.IsPaused)) _toCreate.Enqueue(watch);
     }
 
-    /// <summary>A lost value ends the stream, and the node does not say whose it is. Halving the watches finds that out.</summary>
+    /// <summary>
+    /// Moves half of the watches to a new stream. A lost value ends the stream without saying which watch it affects, so repeated bisection
+    /// isolates that watch.
+    /// </summary>
     private void Split()
     {
         var other = new WatchStream(session, buffers, kind, patience);

@@ -4,7 +4,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Client.Watches;
 
-/// <summary>The smallest range that has all keys which a request can change.</summary>
+/// <summary>
+/// The smallest key range that covers all keys that a write request can change. The client uses it to delay a write only for those starting
+/// watches that the write could affect.
+/// </summary>
 internal sealed class WrittenKeys
 {
     private ByteString? _first;
