@@ -4,6 +4,9 @@ using System.Text;
 
 namespace ActorQuorum.Core;
 
+/// <summary>
+/// Writes little-endian fields to a growing buffer, for the binary formats of the Raft core. <see cref="ByteReader"/> reads them.
+/// </summary>
 internal sealed class ByteWriter
 {
     private readonly ArrayBufferWriter<byte> _bytes = new();

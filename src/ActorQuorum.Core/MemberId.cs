@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace ActorQuorum;
 
-/// <summary>The id of a member, unique in its cluster. It corresponds to etcd's member id. Zero means no member.</summary>
-/// <param name="Value">The id as a number.</param>
+/// <summary>The ID of a member, unique in its cluster. It corresponds to etcd's member ID. Zero means no member.</summary>
+/// <param name="Value">The ID as a number.</param>
 public readonly record struct MemberId(ulong Value) : IComparable<MemberId>
 {
     /// <summary>No member, for example if there is no known leader.</summary>

@@ -2,6 +2,7 @@ using System.Text;
 
 namespace ActorQuorum;
 
+// The obsolete property names of MemberContact, which remain so that existing code and JSON keep working.
 public partial record MemberContact
 {
     // Generated JSON readers assign null to a property that the input lacks. That must not erase the address.

@@ -1,25 +1,26 @@
 namespace ActorQuorum.Core.Raft;
 
-/// <summary>The time that a member took to store an entry, and the time that a quorum of the others took.</summary>
+/// <summary>The evidence for a slow disk: how long this member took to store an entry, and how long a quorum of the others took.</summary>
 internal readonly record struct SlowWrite(TimeSpan Own, TimeSpan Quorum);
 
 /// <summary>
-/// Compares a leader's disk with those of its followers (docs/internals/protocols.md, "A slow leader"). This is not part of the Raft paper.
+/// Detects that the leader's disk is much slower than its followers' disks, so that <see cref="RaftCore"/> can transfer leadership. This is
+/// not part of the Raft paper.
 /// </summary>
 /// <remarks>
-/// Followers can commit an entry without their leader (dissertation §10.2.1), but the leader applies it only once its own copy is
-/// durable. Clients wait for that difference. If all disks are slow, there is none, and another leader would not help. One write at a
-/// time is timed.
+/// Followers can commit an entry without their leader (dissertation §10.2.1), but the leader applies it only once its own copy is durable,
+/// so clients wait for that lag. The detector times one write at a time, and adds up the lag of consecutive late writes. If all disks are
+/// slow there is no lag, which is right because another leader would not help.
 /// </remarks>
 internal sealed class DiskPace
 {
-    /// <summary>A write is late only if it ends this long after its commit.</summary>
+    /// <summary>A write counts as late only if it becomes durable at least this long after its commit.</summary>
     private static readonly TimeSpan s_minLag = TimeSpan.FromMilliseconds(200);
 
     /// <summary>A write is late only if it takes this many times as long as the quorum's.</summary>
     private const int MinRatio = 4;
 
-    /// <summary>A leader hands over once consecutive late writes have kept their clients waiting for this long.</summary>
+    /// <summary>The leader transfers leadership once consecutive late writes have delayed its clients by this much in total.</summary>
     private static readonly TimeSpan s_maxTotalLag = TimeSpan.FromSeconds(3);
 
     /// <summary>A slow disk has recovered if it completes a fast write this long after its last slow one.</summary>
@@ -34,7 +35,10 @@ internal sealed class DiskPace
 
     public void OnWriteBegun(long sequence, long lastIndex, TimeSpan now) => _timed ??= new(sequence, lastIndex, now, null);
 
-    /// <summary>Call this only on a leader. A follower that catches up writes entries long after their commit.</summary>
+    /// <summary>
+    /// Records the commit of the timed write. Call this only on a leader, because a follower that catches up writes entries long after
+    /// their commit.
+    /// </summary>
     public void OnCommitted(long index, TimeSpan now)
     {
         if (_timed is { CommittedAt: null } write && write.LastIndex <= index) _timed = write with { CommittedAt = now };
@@ -52,14 +56,14 @@ internal sealed class DiskPace
         else if (now - _lastSlowAt >= s_recoveryTime) Slow = null;
     }
 
-    /// <summary>Forgets the measurements, because they include a pause of the whole process, or belong to an earlier term.</summary>
+    /// <summary>Discards the measurements. Call this when they include a pause of the whole process or belong to an earlier term.</summary>
     public void Restart()
     {
         _timed = null;
         _totalLag = TimeSpan.Zero;
     }
 
-    /// <summary>Returns true if the disk has held up this leader's clients for too long.</summary>
+    /// <summary>Returns true if the disk has delayed this leader's clients for so long that it should transfer leadership.</summary>
     public bool CheckLeader(TimeSpan now)
     {
         if (_timed is { } write && write.IsLate(now) && _totalLag + write.GetLag(now) >= s_maxTotalLag)

@@ -1,9 +1,9 @@
 namespace ActorQuorum.Core.Raft;
 
 /// <summary>
-/// Supplies the numbers at which a cluster continues when its members may have been restored from a backup. Clients may have seen terms and
-/// revisions that no surviving file records, and use them as fencing tokens, so the new leader skips past all of them. The node implements
-/// this interface, because the numbers come from the wall clock.
+/// Supplies the term and revision at which a cluster continues when its members may have been restored from a backup or a copied disk.
+/// Clients may hold terms and revisions as fencing tokens that no surviving file records, so the new leader skips past all of them. The
+/// node implements this interface for <see cref="RaftCore"/>, because the numbers come from the wall clock.
 /// </summary>
 internal interface IRollbackFence
 {
@@ -11,6 +11,8 @@ internal interface IRollbackFence
     long GetNextTerm(long currentTerm);
 
     /// <summary>Returns the command that makes the state machine skip revisions.</summary>
-    /// <param name="mayBeMove">Whether the members run on copies, which may be complete, instead of a restored snapshot.</param>
+    /// <param name="mayBeMove">
+    /// True if the members run on copied data directories, which may be complete. False if they were restored from a snapshot.
+    /// </param>
     ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove);
 }

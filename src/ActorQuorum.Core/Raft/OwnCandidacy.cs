@@ -4,15 +4,23 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.Core.Raft;
 
 /// <summary>
-/// The follower's part of leader priorities (docs/internals/protocols.md, "Priorities"). It has no effect while this member and its leader
-/// both have the default priority, unless its disk is slow.
+/// The follower's side of leader priorities in <see cref="RaftCore"/>, an extension of Raft that lets operators prefer some members as the
+/// leader.
 /// </summary>
+/// <remarks>
+/// A follower with a higher priority than its leader probes which voters it can reach, and reports that in its heartbeat replies as a
+/// <see cref="Candidacy"/>, so that the leader can decide whether to transfer leadership. A member with priority 0 or a slow disk skips
+/// most election deadlines. With default priorities and a normal disk, this class has no effect.
+/// </remarks>
 internal sealed class OwnCandidacy(RaftOptions options)
 {
-    /// <summary>A slow member, or one with priority 0, uses one election deadline in this many. Another has usually won by then.</summary>
+    /// <summary>
+    /// A member with a slow disk or priority 0 campaigns only at every third election deadline, by which time another member has usually
+    /// won.
+    /// </summary>
     private const int DeadlinesPerAttempt = 3;
 
-    /// <summary>An answer is valid for one election timeout, so a single lost probe does not matter.</summary>
+    /// <summary>A response to a probe is valid for one election timeout, so a single lost probe does not matter.</summary>
     private const int ProbesPerTimeout = 3;
 
     private readonly SortedDictionary<MemberId, TimeSpan> _answers = [];
@@ -25,7 +33,7 @@ internal sealed class OwnCandidacy(RaftOptions options)
     public bool SkipDeadline(bool isSlow) =>
         (isSlow || options.Priority == 0) && (_deadlines = (_deadlines + 1) % DeadlinesPerAttempt) != 0;
 
-    /// <summary>Returns true if it is time to check which voters answer this member.</summary>
+    /// <summary>Returns true if it is time to probe which voters this member can reach.</summary>
     public bool TryBeginProbe(Heartbeat heartbeat, TimeSpan now)
     {
         if (!Outranks(heartbeat) || now < _nextProbe) return false;

@@ -30,7 +30,9 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     /// <summary>When the leader stops trying to notify the follower of its removal.</summary>
     public TimeSpan RemovalDeadline { get; private set; }
 
-    /// <summary>The follower's <see cref="Voter.Incarnation"/>; zero before its first reply.</summary>
+    /// <summary>
+    /// The number that identifies the follower's data directory (<see cref="Voter.Incarnation"/>); zero before its first reply.
+    /// </summary>
     public ulong Incarnation { get; private set; }
 
     /// <summary>Whether the follower reports that it counts for quorums.</summary>
@@ -49,7 +51,10 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     public bool IsProbeInFlight { get; set; }
 
-    /// <summary>Whether a large probe was sent at <see cref="NextIndex"/>. It may still be on its way.</summary>
+    /// <summary>
+    /// Whether a probe with large entries was sent at <see cref="NextIndex"/> and may still be in flight. Further probes are then sent
+    /// without entries.
+    /// </summary>
     public bool HasLargeProbe { get; set; }
 
     /// <summary>Whether a snapshot is being sent or installed. In this state, the leader sends heartbeats but no entries.</summary>
@@ -84,10 +89,10 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     public TimeSpan LastHeard { get; set; } = now;
 
-    /// <summary>The follower's last answer to a heartbeat; null before the first.</summary>
+    /// <summary>The follower's last reply to a heartbeat; null before the first.</summary>
     public HeartbeatReply? LastReply { get; set; }
 
-    /// <summary>The priority that the follower has stated, or -1 if it has not answered yet or is not fit to lead.</summary>
+    /// <summary>The leader priority that the follower has reported, or -1 if it has not replied yet or is too unhealthy to lead.</summary>
     public int Priority => LastReply is { Trouble: MemberTrouble.None, Candidacy: null or { IsFit: true } } reply
         ? reply.Candidacy?.Priority ?? Candidacy.DefaultPriority
         : -1;

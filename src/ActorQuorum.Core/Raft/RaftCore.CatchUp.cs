@@ -2,10 +2,8 @@ using ActorQuorum.Core.Raft.Log;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>
-/// Limits the rate at which lagging followers receive old entries. These entries are already committed, so no client is waiting for
-/// them. Without a limit, they would compete with new writes for network, disk and CPU.
-/// </content>
+// Limits the rate at which the leader sends old entries to lagging followers. These entries are already committed, so no client is waiting
+// for them. Without a limit, they would compete with new writes for network, disk and CPU.
 internal sealed partial class RaftCore
 {
     /// <summary>The catch-up rate is at least this multiple of the log's growth. Otherwise a follower could stay behind forever.</summary>

@@ -2,7 +2,8 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>Commits entries: Raft §5.3 and §5.4.2.</content>
+// Commitment (Raft §5.3, §5.4.2): the leader advances the commit index to the highest entry of its term that a quorum has stored, and
+// notifies the followers.
 internal sealed partial class RaftCore
 {
     /// <summary>
@@ -18,8 +19,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Tells followers of a commit at once, instead of with the next heartbeat (Raft §5.3). A follower with entries in flight is told when
-    /// it acknowledges them, so under load the commit index travels with the next entries.
+    /// Notifies followers of a new commit index immediately, instead of with the next heartbeat (Raft §5.3). A follower with entries in
+    /// flight is notified when it acknowledges them, so under load the commit index travels with the next entries.
     /// </summary>
     private void SendCommitNotices()
     {
@@ -28,7 +29,9 @@ internal sealed partial class RaftCore
                 SendHeartbeat(follower, Heartbeat.CommitNotice);
     }
 
-    /// <summary>Cached, because each turn of a leader needs it.</summary>
+    /// <summary>
+    /// <see cref="FindMatchIndex"/> as a cached delegate, which saves the leader an allocation for every batch of inputs.
+    /// </summary>
     private Func<MemberId, long> GetMatchIndex => field ??= FindMatchIndex;
 
     /// <summary>Returns a member's match index. For the leader itself, only durable entries count.</summary>

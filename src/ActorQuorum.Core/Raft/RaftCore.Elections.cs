@@ -3,9 +3,9 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>
-/// Leader election: Raft §5.1, §5.2, §5.4.1. Pre-vote: dissertation §9.6. Leader stickiness: dissertation §6.2.
-/// </content>
+// Leader election (Raft §5.1, §5.2, §5.4.1), with pre-vote (dissertation §9.6) and leader stickiness (dissertation §6.2). In addition to
+// the paper, a vote counts only if it comes from the data directory (the "incarnation") that the log records for the voter.
+// RaftCore.Identity.cs explains that rule, and RaftCore.Trouble.cs the rules for copied data directories.
 internal sealed partial class RaftCore
 {
     private readonly SortedDictionary<MemberId, bool> _votes = [];
@@ -95,7 +95,7 @@ internal sealed partial class RaftCore
         && !UsesOldIncarnation(request)
         && _log.IsUpToDate(request.LastLogIndex, request.LastLogTerm);
 
-    /// <summary>Dissertation §6.2, §9.6: a node refuses to vote if it is the leader or has heard from the leader recently.</summary>
+    /// <summary>Dissertation §6.2, §9.6: a node rejects vote requests if it is the leader or has heard from the leader recently.</summary>
     private bool HasActiveLeader =>
         Role == Role.Leader || (!Leader.IsNone && _now - _leaderLastHeard < _options.ElectionTimeout);
 
@@ -111,7 +111,7 @@ internal sealed partial class RaftCore
     {
         if (reply.Term > Term)
         {
-            // Dissertation §4.2.3: a late answer from a removed member must not depose the leader.
+            // Dissertation §4.2.3: a late reply from a removed member must not depose the leader.
             if (Role == Role.Leader && !IsMember(reply.From)) return;
             BecomeFollower(reply.Term, MemberId.None, RoleCause.HigherTerm, reply.From);
             return;

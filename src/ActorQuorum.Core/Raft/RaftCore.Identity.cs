@@ -5,37 +5,44 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>
-/// Identity (docs/internals/protocols.md). A member that loses its data directory forgets its vote and the entries that it acknowledged.
-/// Each data directory therefore has a unique number, its incarnation. The cluster records ("binds") that number at founding or in a
-/// later log entry. Only then is the member "proven", which means that it can vote and counts for quorums.
-/// </content>
+// Cluster bootstrap, and protection against members that lose their disks. This is not part of the Raft paper, which assumes that a member
+// never forgets its vote or the entries that it acknowledged. Each data directory has a unique, increasing number, its "incarnation". A
+// member is "proven", meaning that it votes and counts for quorums, only after the cluster has recorded ("bound") its incarnation. That
+// happens in one of two ways. (1) At bootstrap ("founding"), the initial members ("founders") exchange Introduction messages. Each stores
+// the list of all their incarnations, and starts voting once all the others have stored the same list. (2) Later, a new or wiped member
+// introduces itself to the leader, which binds it in a configuration entry. The member starts voting once that entry is committed.
 internal sealed partial class RaftCore
 {
     private readonly SortedDictionary<MemberId, Introduction> _introductions = [];
 
-    /// <summary>The index after which the cluster's own log begins: zero, or that of the restored data that all founders have.</summary>
+    /// <summary>
+    /// The index after which the cluster's own log begins: zero, or the last index of the restored snapshot that all initial members start
+    /// from.
+    /// </summary>
     private readonly long _seedIndex;
     private bool _isReplaced;
     private (ImmutableArray<Voter> View, ulong Fingerprint) _fingerprint = ([], 0);
 
     /// <summary>
-    /// Whether the cluster was founded with a different incarnation of this member. If so, a log entry must bind the current incarnation.
+    /// Whether the cluster was bootstrapped with a different incarnation of this member. If so, a log entry must bind the current
+    /// incarnation.
     /// </summary>
     public bool IsReplaced => _isReplaced;
 
-    /// <summary>The founding members that this node must still hear from to found the cluster; none if it is proven.</summary>
+    /// <summary>The initial members that this node must still hear from to bootstrap the cluster; none if it can already vote.</summary>
     public ImmutableArray<MemberId> UnknownFounders =>
         CanVote || IsFoundingOver ? [] : [.. _options.Members.Where(id => id != Self && !_introductions.ContainsKey(id))];
 
-    /// <summary>Whether this data directory has founded the cluster, and the members are still the founders.</summary>
+    /// <summary>Whether this data directory took part in the bootstrap, and the cluster still has exactly its initial members.</summary>
     public bool IsAsFounded =>
         CanVote && FoundingView.Contains(new(Self, _options.Incarnation)) && Membership.Members.Length == FoundingView.Length
         && FoundingView.All(founder => IsMember(founder.Id));
 
     private ImmutableArray<Voter> FoundingView => _state.Founding;
 
-    /// <summary>A hash of the founding members. It is cached, because every heartbeat and AppendEntries carries it.</summary>
+    /// <summary>
+    /// A hash of the initial members and their incarnations. It is cached, because every heartbeat and AppendEntries carries it.
+    /// </summary>
     private ulong Fingerprint
     {
         get
@@ -46,12 +53,12 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether the cluster has already been founded. A node that has heard from a leader or has log entries never founds a second
-    /// cluster, even if it is contacted by former founders that were removed and then lost their disks.
+    /// Whether the cluster has already been bootstrapped. A node that has heard from a leader or has log entries never bootstraps a second
+    /// cluster, even if it is contacted by initial members that were removed and then lost their disks.
     /// </summary>
     private bool IsFoundingOver => _options.IsJoining || _isReplaced || !_lastLeader.IsNone || _log.LastIndex > _seedIndex;
 
-    /// <summary>A sole member founds its cluster immediately. In a larger cluster, the members introduce themselves first.</summary>
+    /// <summary>A sole member bootstraps its cluster immediately. In a larger cluster, the members introduce themselves first.</summary>
     private void StartIdentity()
     {
         _introductionDeadline = _now;
@@ -100,15 +107,16 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether the leader's cluster has different founders. For example, a node configured as the only member founds a new cluster
-    /// after losing its disk, even if the original cluster has grown since. The two logs may then hold different entries with the same
-    /// index and term, so the node must ignore the original cluster's leader.
+    /// Whether the leader's cluster was bootstrapped separately from this node's. For example, a node configured as the only member
+    /// bootstraps a new cluster after losing its disk, even if the original cluster has grown since. The two logs may then hold different
+    /// entries with the same index and term, so the node must ignore the original cluster's leader.
     /// </summary>
     private bool HasOtherFounders(ulong founding) => CanVote && founding != 0 && Fingerprint != 0 && founding != Fingerprint;
 
     /// <summary>
-    /// Whether a message shows that another cluster has the same id. A request for a vote names no founders. But a removed member's log
-    /// is never ahead of the leader's, and nobody has entries before the only founder has.
+    /// Whether a message proves that a different cluster uses the same cluster ID. A heartbeat carries the hash of its initial members, but
+    /// a RequestVote does not. Its unknown sender must be foreign if its log is ahead of the leader's, which a removed member's never is,
+    /// or ahead of the empty log of a sole initial member.
     /// </summary>
     public bool IsFromOtherCluster(RaftMessage message) => message switch
     {
@@ -120,15 +128,15 @@ internal sealed partial class RaftCore
     };
 
     /// <summary>
-    /// Whether the sender reports another address than the member's, and has not answered at the member's. It can be a node of another
-    /// cluster with the same names. Binding it would take the vote from the real member.
+    /// Whether the sender reports a different address than the member's stored one, and has not replied at the stored address. It may be a
+    /// node of another cluster with the same names, and binding it would take the vote away from the real member.
     /// </summary>
     private bool IsFromOtherAddress(Introduction introduction) =>
         _memberships.Latest.Find(introduction.From) is { Incarnation: > 0, Contact.PeerAddress: { Length: > 0 } stored }
         && introduction.Contact?.PeerAddress != stored
         && FindProgress(introduction.From)?.Incarnation != introduction.Incarnation;
 
-    /// <summary>Whether the node is a member, or a founding member that may have to learn that it was removed.</summary>
+    /// <summary>Whether the node is a member, or an initial member that may have to learn that it was removed.</summary>
     private bool IsKnown(MemberId id)
     {
         foreach (var founder in FoundingView)
@@ -153,13 +161,15 @@ internal sealed partial class RaftCore
         IsSuperseded || request.Incarnation < _memberships.Latest.GetIncarnation(request.From);
 
     /// <summary>
-    /// Learns the founders from a proven member. If they do not include this node's incarnation, its data directory is a replacement.
+    /// Learns the initial members from a member that can already vote. If the list lacks this node's incarnation, this data directory is a
+    /// replacement and must be bound by the leader.
     /// </summary>
     private void LearnFounders(Introduction introduction)
     {
         if (introduction.View.IsEmpty) return;
 
-        // This node has prepared a list with the sender's next data directory, and the others may found the cluster with that one.
+        // Ignore a message from the sender's previous data directory. This node has stored a list with the sender's newer incarnation, and
+        // the others may bootstrap the cluster with that list.
         if (introduction.Incarnation < PreparedIncarnation(introduction.From)) return;
         foreach (var member in introduction.View)
             if (member.Id == Self && member.Incarnation == _options.Incarnation)
@@ -172,9 +182,9 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Founds the cluster on first start. No node votes until it has heard from every founder and all have stored the same list of
-    /// incarnations. Otherwise a member that lost its disk in the meantime could help found a second cluster. Incarnations only
-    /// increase, so the founders can never all accept two different lists.
+    /// Bootstraps the cluster on first start. No node votes until it has heard from every initial member and all have stored the same list
+    /// of incarnations. Otherwise a member that lost its disk in the meantime could help bootstrap a second cluster. Incarnations only
+    /// increase, so the members can never all accept two different lists.
     /// </summary>
     private void Prepare()
     {
@@ -232,18 +242,12 @@ internal sealed partial class RaftCore
                 .Or(member.Contact).Or(reportedContact)
             : member.Contact;
 
-    /// <summary>
-    /// Marks this member as proven once the entry that binds it is committed and locally durable (docs/internals/protocols.md, "Identity").
-    /// </summary>
+    /// <summary>Lets this member vote once the entry that binds its incarnation is committed and locally durable.</summary>
     /// <remarks>
-    /// <para>
-    /// The member may have voted in this term before it lost its data directory, so it records a vote for the leader to avoid voting
-    /// again. It must therefore wait for a leader, even if a restored snapshot already shows that the entry is committed.
-    /// </para>
-    /// <para>
-    /// The actual founders replace any list that the member has prepared. Otherwise it could pass on the wrong list, and other wiped
-    /// members on that list would consider themselves proven.
-    /// </para>
+    /// <para>The member may have voted in this term before it lost its data directory, so it records a vote for the leader to avoid voting
+    /// again. It must therefore wait for a leader, even if a restored snapshot already shows that the entry is committed.</para>
+    /// <para>The actual initial members replace any list that this member stored during an unfinished bootstrap. Otherwise it could pass on
+    /// the wrong list, and other wiped members on that list would start voting.</para>
     /// </remarks>
     private void AllowVoteByBinding()
     {

@@ -3,13 +3,14 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>Sends the leader's heartbeats, and steps down when a quorum stops replying (dissertation §6.2).</content>
+// The leader's basic work: accepting proposals, exchanging heartbeats with the followers, and stepping down when a quorum stops replying
+// (CheckQuorum, dissertation §6.2). An "incarnation" identifies a member's data directory; see RaftCore.Identity.cs.
 internal sealed partial class RaftCore
 {
     private Progress[] _followers = [];
     private long _round;
 
-    /// <summary>Whether this node leads, and is not handing over.</summary>
+    /// <summary>Whether this node is the leader, and is not transferring leadership.</summary>
     public bool AcceptsProposals => Role == Role.Leader && _transferTo.IsNone;
 
     /// <summary>
@@ -26,8 +27,8 @@ internal sealed partial class RaftCore
         _heartbeatDeadline = _now + _options.Heartbeat;
         _quorumDeadline = _now + _options.ElectionTimeout;
 
-        // Raft §8: append a no-op in the new term to commit earlier entries. The first leader appends the configuration instead.
-        // A skip of revisions also replaces the no-op, so that no linearizable read is served before the skip.
+        // Raft §8: append a no-op in the new term to commit earlier entries. The first leader appends the configuration instead. After a
+        // restore, the command that skips revisions replaces the no-op, so that no linearizable read is served before the skip.
         var fence = FindRollbackFence();
         if (_memberships.LatestIndex == 0) AppendConfiguration(_memberships.Latest);
         else if (fence is null) AppendOwn(EntryKind.Noop, ReadOnlyMemory<byte>.Empty);
@@ -110,7 +111,8 @@ internal sealed partial class RaftCore
         Commit(Math.Min(heartbeat.CommitIndex, _verifiedIndex));
         if (heartbeat.Round != Heartbeat.CommitNotice) AnswerHeartbeat(heartbeat, heartbeat.Round);
 
-        // Dissertation §9.6: a pre-vote changes nothing, and every release answers it. A refusal proves the connection too.
+        // Probe which voters are reachable, for leader priorities. A pre-vote serves as the probe, because it changes nothing (dissertation
+        // §9.6) and every release replies to it. A rejection also proves the connection.
         if (_candidacy.TryBeginProbe(heartbeat, _now) && IsFitToLead) RequestVotes(isPreVote: true, isTransfer: false);
     }
 

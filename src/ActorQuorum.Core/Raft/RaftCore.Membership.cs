@@ -5,10 +5,8 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>
-/// Changes the membership with joint consensus: Raft §6, dissertation §4.3. Only one change at a time is possible. A configuration is in
-/// force as soon as it is appended.
-/// </content>
+// Membership changes by joint consensus (Raft §6, dissertation §4.3). To change the voters, the leader appends the joint configuration
+// C_old,new and, once that is committed, C_new. Only one change runs at a time, and a configuration takes effect as soon as it is appended.
 internal sealed partial class RaftCore
 {
     /// <summary>How long a leader tries to notify a member of its removal, in election timeouts.</summary>
@@ -44,7 +42,8 @@ internal sealed partial class RaftCore
 
         if (!IsSettled || _changeRequest is not null)
         {
-            // A caller cannot foresee the leader's own changes, such as a promotion, so its request waits for them.
+            // If the change in progress is the leader's own, such as an automatic promotion, NotReady lets the request be retried, because
+            // the caller could not foresee it.
             var refusal = _changeRequest is null ? MembershipRefusal.NotReady : MembershipRefusal.ChangeInProgress;
             RefuseChange(request, refusal, "another membership change is in progress");
             return;
@@ -57,8 +56,8 @@ internal sealed partial class RaftCore
             return;
         }
 
-        // A leader hands over before it is removed, so that the cluster is not left without a leader.
-        // The request is then retried on the new leader.
+        // A leader transfers leadership before it is removed, so that the cluster is not left without a leader. The request is then retried
+        // on the new leader.
         if (!next.Voters.Any(voter => voter.Id == Self)) HandOverBefore(request, next);
         else BeginChange(request.RequestId, next);
     }
@@ -119,8 +118,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Raft §6: once C_old,new is committed, the leader appends C_new, even if a previous leader began the change. Once C_new is
-    /// committed, the leader answers the caller, and steps down if it is not part of C_new.
+    /// Raft §6: once C_old,new is committed, the leader appends C_new, even if a previous leader began the change. Once C_new is committed,
+    /// the leader responds to the caller, and steps down if it is not part of C_new.
     /// </summary>
     private void AdvanceMembership()
     {

@@ -3,14 +3,14 @@ using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>
-/// Promotes new members once they have caught up (Raft §6, dissertation §4.2.1). The configuration records each pending promotion and
-/// its timeout, which restarts when the leader changes. A pending promotion does not block other changes, so a new member that never
-/// starts is harmless.
-/// </content>
+// Promotes new members from learners to voters once they have caught up (Raft §6, dissertation §4.2.1). The configuration records each
+// pending promotion and its timeout, which restarts when the leader changes. A pending promotion does not block other changes, so a new
+// member that never starts is harmless.
 internal sealed partial class RaftCore
 {
-    /// <summary>How long members without a timeout wait for those that were added with them.</summary>
+    /// <summary>
+    /// If a promotion has no timeout, how long a member waits for the others that were added with it before it can be promoted alone.
+    /// </summary>
     private static readonly TimeSpan s_groupPatience = TimeSpan.FromMinutes(10);
 
     private readonly SortedDictionary<long, TimeSpan> _waitingSince = [];

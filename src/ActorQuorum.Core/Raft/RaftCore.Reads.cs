@@ -3,7 +3,9 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>Linearizable reads without log entries (ReadIndex): Raft §8 and dissertation §6.4.</content>
+// Linearizable reads without log entries (ReadIndex: Raft §8, dissertation §6.4). The leader records its commit index, confirms with a
+// round of heartbeats that it is still the leader, and then returns that index. The caller serves the read once it has applied the index.
+// All waiting reads share one round.
 internal sealed partial class RaftCore
 {
     private readonly List<long> _waitingReads = [];
@@ -15,8 +17,8 @@ internal sealed partial class RaftCore
     private bool _isReadUrgent;
 
     /// <summary>
-    /// Queues a read for the next heartbeat round, unless its witness confirms it. A read that can wait triggers a round only if no read
-    /// round has started within the last heartbeat interval.
+    /// Queues a read for the next heartbeat round, unless the leader and the forwarding follower (the witness) already form a quorum. A
+    /// read that can wait triggers a round only if no read round has started within the last heartbeat interval.
     /// </summary>
     private void OnRead(Read read)
     {
@@ -61,8 +63,9 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A quorum is enough, so most rounds go only to the followers that confirmed the last one. Once in each heartbeat interval, a round
-    /// goes to all, so that the fastest are chosen again. If a chosen one is silent, the next regular heartbeat confirms the reads.
+    /// Sends the heartbeats of a read round. A quorum is enough, so most rounds go only to the followers that confirmed the previous round.
+    /// Once per heartbeat interval, a round goes to all followers, so that the fastest are chosen again. If a chosen follower is silent,
+    /// the next regular heartbeat confirms the reads.
     /// </summary>
     private void SendReadRound()
     {

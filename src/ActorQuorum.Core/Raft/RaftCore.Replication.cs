@@ -4,7 +4,8 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>Log replication: Raft §5.3, with batches, pipelining, a limited window and fast backtracking.</content>
+// Log replication (Raft §5.3) on both the leader and the follower, with batching, pipelining, a flow-control window and fast backtracking.
+// As in etcd, the leader probes a follower one message at a time until their logs match, and then streams entries to it.
 internal sealed partial class RaftCore
 {
     private const int MaxRepeatedProbeBytes = 1 << 10;
@@ -17,7 +18,9 @@ internal sealed partial class RaftCore
     /// <summary>The last index at which this follower knows that its log matches the current leader's.</summary>
     public long VerifiedIndex => _verifiedIndex;
 
-    /// <summary>Sends each follower one AppendEntries per turn, or more if the follower is behind and its window has room.</summary>
+    /// <summary>
+    /// Sends each follower one AppendEntries per batch of inputs, or more if the follower is behind and its window allows it.
+    /// </summary>
     private void SendAppends()
     {
         foreach (var follower in _followers)
@@ -156,7 +159,7 @@ internal sealed partial class RaftCore
         });
     }
 
-    /// <summary>Acknowledges all entries of this turn with one message, after they are durable.</summary>
+    /// <summary>Acknowledges all entries of this batch of inputs with one message, after they are durable.</summary>
     private void SendAcknowledgement()
     {
         if (_acknowledgeTo.IsNone) return;
@@ -202,7 +205,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Probes a follower that answers heartbeats but makes no progress, because it may have missed a message. Up-to-date followers are
+    /// Probes a follower that replies to heartbeats but makes no progress, because it may have missed a message. Up-to-date followers are
     /// probed too, because a restarted follower ignores the commit index in heartbeats until an AppendEntries has verified its log.
     /// </summary>
     private void RetryAppend(Progress follower)

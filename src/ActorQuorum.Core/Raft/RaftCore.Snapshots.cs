@@ -3,9 +3,8 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>
-/// Log compaction: Raft §7. The actors write, send and install snapshots. The core decides when a follower needs one, and updates the log.
-/// </content>
+// Log compaction and InstallSnapshot (Raft §7). The node's actors write, send and install snapshots. The core decides when a follower needs
+// one, and updates the log.
 internal sealed partial class RaftCore
 {
     /// <summary>
@@ -71,7 +70,10 @@ internal sealed partial class RaftCore
     private long MinIndexWithin(long entries, long sizeBytes) =>
         Math.Max(_snapshotIndex - entries, _log.MinIndexWithin(_snapshotIndex, sizeBytes));
 
-    /// <summary>A follower is silent while a large entry crosses a slow link. A lost connection leaves nothing in flight.</summary>
+    /// <summary>
+    /// Whether compaction should keep entries for this follower. A silent follower with entries in flight still qualifies, because a large
+    /// entry may be crossing a slow link; a lost connection would have cleared them.
+    /// </summary>
     private bool NeedsRetainedEntries(Progress follower) =>
         follower.IsSnapshotting || (follower.IsCatchingUp && (IsReachable(follower) || follower.InFlightCount > 0));
 
@@ -122,7 +124,7 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// Handles a snapshot from the leader (Raft §7, figure 13). If its last entry is already committed or in the log, the snapshot is only
-    /// acknowledged, and the log is kept. A state machine that is stuck at an earlier entry takes the snapshot all the same.
+    /// acknowledged, and the log is kept. It is installed anyway if the state machine is corrupt or cannot apply its next entry.
     /// </summary>
     private void OnSnapshotArrived(SnapshotArrived arrived)
     {

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Core.Raft;
 
-/// <content>The core has no clock, so timers are deadlines that are checked on each tick.</content>
+// The election, heartbeat and quorum timers. The core has no clock, so each timer is a deadline that is checked on every Tick input.
 internal sealed partial class RaftCore
 {
     private TimeSpan _electionDeadline;

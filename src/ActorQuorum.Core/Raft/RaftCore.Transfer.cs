@@ -3,7 +3,8 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>Leadership transfer: dissertation §3.10.</content>
+// Leadership transfer (dissertation §3.10), which the API calls a hand-over. The leader stops accepting proposals, waits until the
+// successor has its whole log, and sends it TimeoutNow, which makes it start an election immediately.
 internal sealed partial class RaftCore
 {
     private MemberId _transferTo;
@@ -11,7 +12,8 @@ internal sealed partial class RaftCore
     private bool _isTransferSent;
 
     /// <summary>
-    /// Starts a leadership transfer, which is cancelled after an election timeout. Proposals are refused so the successor can catch up.
+    /// Starts a leadership transfer, which is cancelled after an election timeout. Proposals are rejected meanwhile, so that the successor
+    /// can catch up.
     /// </summary>
     private void OnHandOver(Membership membership, MemberId successor = default)
     {
@@ -23,7 +25,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Chooses among the voters that answer and count for quorums. The highest priority wins, and then the longest matching log.
+    /// Chooses among the voters that are reachable and count for quorums. The highest priority wins, and then the longest matching log.
     /// </summary>
     private Progress? BestSuccessor(Membership membership, MemberId only = default)
     {
@@ -46,7 +48,7 @@ internal sealed partial class RaftCore
         follower.MatchIndex >= CommitIndex || follower.HasCaughtUp(_log.LastIndex, _now, _options.ElectionTimeout);
 
     /// <summary>
-    /// Hands over leadership if the disk hangs, or is much slower than those of a quorum. Heartbeats never touch the disk, so this node
+    /// Transfers leadership if the disk hangs, or is much slower than those of a quorum. Heartbeats never touch the disk, so this node
     /// would otherwise remain the leader while its clients wait. This check is not part of the Raft paper.
     /// </summary>
     private void CheckDisk()

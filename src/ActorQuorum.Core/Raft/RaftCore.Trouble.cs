@@ -2,29 +2,35 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 
-/// <content>
-/// Detects that this member cannot do its job (docs/internals/protocols.md, "Members in trouble"). These checks are not part of the Raft
-/// paper.
-/// </content>
+// Handles storage faults that the Raft paper rules out. (1) A hung disk, which is reported to the leader. (2) An outdated data directory:
+// each heartbeat shows which entry this member has acknowledged and which directory (incarnation) the leader knows. If either contradicts
+// the disk, the member stops taking part and eventually starts over with an empty directory. (3) A "copy": a data directory that was
+// copied, for example from a volume snapshot, and may lack acknowledged entries. The vote of a copy has limited weight until the member has
+// caught up with a leader.
 internal sealed partial class RaftCore
 {
     /// <summary>How long a member waits for a write to complete before it considers its disk hung, in election timeouts.</summary>
     private const int HungDiskTimeouts = 5;
 
     /// <summary>
-    /// How long a member must be in trouble before it gives up its data directory, in election timeouts. By then, a leader that needs
-    /// this member for its quorum has stepped down.
+    /// How long a data directory must be outdated before the member discards it, in election timeouts. By then, a leader that needs this
+    /// member for its quorum has stepped down.
     /// </summary>
     private const int ReplacementTimeouts = 4;
 
-    /// <summary>The voters whose last answer to this candidate came from a copy, and whether an operator has confirmed it.</summary>
+    /// <summary>
+    /// The voters whose last vote reply came from a copied data directory. The value is whether an operator has confirmed that copy.
+    /// </summary>
     private readonly SortedDictionary<MemberId, bool> _copies = [];
 
     private bool _hasLostEntries;
     private TimeSpan? _outdatedSince;
     private long _checkedTerm;
 
-    /// <summary>Whether this member can be a <see cref="ReadWitness"/>. An old copy of a data directory may have an old term.</summary>
+    /// <summary>
+    /// Whether this member's term can help confirm a linearizable read (<see cref="ReadWitness"/>). A heartbeat of this term must have
+    /// validated the data directory first, because an old copy may have an old term.
+    /// </summary>
     public bool CanWitness => _checkedTerm == Term && CanVote && Trouble == MemberTrouble.None;
 
     /// <summary>Whether the member runs on a copy of its data directory, and has not caught up with a leader since.</summary>
@@ -36,7 +42,9 @@ internal sealed partial class RaftCore
         : IsDiskHung ? MemberTrouble.DiskHung
         : MemberTrouble.None;
 
-    /// <summary>Set if this member has held up its clients as the leader, until its disk is fast again.</summary>
+    /// <summary>
+    /// The slow write with which this member delayed its clients as the leader, or null if its disk is fast or has recovered.
+    /// </summary>
     public SlowWrite? SlowDisk => _diskPace.Slow;
 
     /// <summary>The highest incarnation of this member that the leader knows. A new data directory needs a higher one.</summary>
@@ -49,7 +57,10 @@ internal sealed partial class RaftCore
     public bool NeedsNewDirectory =>
         Role == Role.Follower && HasActiveLeader && _leaderLastHeard - _outdatedSince >= _options.ElectionTimeout * ReplacementTimeouts;
 
-    /// <summary>The first entry after a restored snapshot is the configuration, and the second one skips revisions.</summary>
+    /// <summary>
+    /// Whether the cluster was restored from a backup and has not skipped revisions yet. The first entry after the restored snapshot is the
+    /// configuration, and the second is the skip.
+    /// </summary>
     private bool IsFreshlyRestored => _options.IsSeededFromBackup && _log.LastIndex <= _seedIndex + 1;
 
     private bool IsIgnoredByLeader => KnownIncarnation > _options.Incarnation && Role == Role.Follower && HasActiveLeader;
@@ -57,8 +68,9 @@ internal sealed partial class RaftCore
     private bool IsDiskHung => _persistSequence > _durableSequence && _now - _diskLastHeard >= _options.ElectionTimeout * HungDiskTimeouts;
 
     /// <summary>
-    /// Whether the votes are a majority only with a copy. An absent voter may then be the only one with an acknowledged entry. A majority
-    /// of copies can elect only in a cluster that is moving.
+    /// Whether the election must not succeed yet, because its majority includes an unconfirmed copy. An absent voter may then be the only
+    /// one with an acknowledged entry. The exceptions are a unanimous vote, and a majority of copies while the operator is moving the whole
+    /// cluster.
     /// </summary>
     private bool DependsOnCopy()
     {
@@ -70,8 +82,9 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Returns the fence if this candidate may lack committed entries. Raft §5.4.3 rules that out only if every quorum includes a supporter
-    /// that remembers what it has acknowledged, and neither a copy nor a freshly restored member does.
+    /// Returns the <see cref="IRollbackFence"/> if this candidate may lack committed entries, and otherwise null. Leader completeness (Raft
+    /// §5.4.3) holds only if every quorum includes a supporter that remembers what it has acknowledged, and neither a copy nor a freshly
+    /// restored member does.
     /// </summary>
     private IRollbackFence? FindRollbackFence()
     {
@@ -86,15 +99,19 @@ internal sealed partial class RaftCore
     private bool RunsOnUnconfirmedCopy(MemberId id) => RunsOnCopy(id) && !(id == Self ? _options.IsCopyConfirmed : _copies[id]);
 
     /// <summary>
-    /// A copy is complete if a running peer has seen no process between the one that closed its files and this one, as when an operator
-    /// stops a member, moves its files to a new disk and starts it again.
+    /// Stops treating the data directory as a copy if a peer confirms that no process of this member ran between the one that closed the
+    /// files and this one. The copy is then complete, as when an operator stops a member, moves its files to a new disk and starts it
+    /// again.
     /// </summary>
     private void ConfirmMove(RequestVote request)
     {
         if (request.RestartId == _options.RestartId) IsCopy = false;
     }
 
-    /// <summary>A committed entry of this term follows those of all earlier terms. <see cref="CheckDirectory"/> covers this term.</summary>
+    /// <summary>
+    /// Stops treating the data directory as a copy once it durably has a committed entry of the current term, which follows all committed
+    /// entries of earlier terms. <see cref="CheckDirectory"/> detects entries missing from the current term.
+    /// </summary>
     private void ConfirmCopy()
     {
         if (IsCopy && (Role == Role.Leader || CanWitness) && !Leader.IsNone && HasCommittedInTerm && CommitIndex <= _log.DurableIndex)
@@ -102,8 +119,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Compares the data directory with what the leader knows of it. The commit index in a heartbeat never exceeds what this member
-    /// has acknowledged, so a proven member must have that entry. If it does not, it may also have forgotten votes.
+    /// Compares the data directory with what the leader knows of it. The commit index in a heartbeat never exceeds what this member has
+    /// acknowledged, so a voting member must have that entry. If it does not, it may also have forgotten votes.
     /// </summary>
     private void CheckDirectory(Heartbeat heartbeat, bool hadLeader)
     {

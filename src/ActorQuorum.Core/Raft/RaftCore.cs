@@ -5,10 +5,14 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.Core.Raft;
 
 /// <summary>
-/// One member of a Raft group, as a deterministic state machine without I/O. <see cref="Step"/> takes inputs, and <see cref="EndTurn"/>
-/// returns their effects. A turn is any number of steps followed by one <see cref="EndTurn"/>. The class is not thread-safe.
-/// This file contains the state, inputs and outputs. Each part of the algorithm has its own file.
+/// One member of a Raft group, as a deterministic state machine without I/O, similar to etcd's <c>raft.RawNode</c>. The node's actor passes
+/// a batch of inputs to <see cref="Step"/>, and then calls <see cref="EndTurn"/> for their <see cref="Effects"/>: messages to send, and
+/// entries to persist and to apply. One such batch is called a turn. The class is not thread-safe.
 /// </summary>
+/// <remarks>
+/// This file contains the state, inputs and outputs, and each part of the algorithm has its own file. "Raft §n" refers to the extended Raft
+/// paper, and "dissertation §n" to Ongaro's thesis.
+/// </remarks>
 internal sealed partial class RaftCore
 {
     private readonly RaftOptions _options;
@@ -67,7 +71,7 @@ internal sealed partial class RaftCore
     /// <summary>Whether this member can vote and counts for quorums.</summary>
     public bool CanVote => _state.Proven;
 
-    /// <summary>The hash of the founders, or zero while it can still change.</summary>
+    /// <summary>The hash of the cluster's initial members, or zero until this member can vote, because the list can still change.</summary>
     public ulong ProvenFounding => CanVote ? Fingerprint : 0;
 
     public RaftLog Log => _log;
@@ -78,10 +82,13 @@ internal sealed partial class RaftCore
     /// <summary>Returns the latest configuration up to <paramref name="index"/>.</summary>
     public Membership MembershipAt(long index) => _memberships.CommittedAt(index);
 
-    /// <summary>The index of the latest configuration; zero for the founding one.</summary>
+    /// <summary>The index of the latest configuration; zero for the initial configuration.</summary>
     public long MembershipIndex => _memberships.LatestIndex;
 
-    /// <summary>Whether the rest of the node could do a leader's work. It affects only this member's <see cref="Candidacy"/>.</summary>
+    /// <summary>
+    /// Whether the rest of the node is healthy enough to lead. It affects only the <see cref="Candidacy"/> that this member reports to the
+    /// leader.
+    /// </summary>
     public bool IsNodeFit { get; set; } = true;
 
     public ICoreWatcher? Watcher { get; set; }
@@ -207,8 +214,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Unloads most entries that are applied and replicated, because each garbage collection would copy them. Only a
-    /// follower that is behind at the next election still needs them.
+    /// Evicts most entries that are applied and fully replicated from memory, because every garbage collection would copy them. They are
+    /// needed again only for a follower that is behind after the next election.
     /// </summary>
     private void LimitLogMemory()
     {

@@ -4,6 +4,10 @@ using ActorQuorum.Core.Raft.Turns;
 
 namespace ActorQuorum.Core.Raft;
 
+/// <summary>
+/// The settings of a <see cref="RaftCore"/>: the member's identity, the origin of its data directory, its timeouts, and the limits for
+/// replication and log compaction.
+/// </summary>
 internal sealed record RaftOptions
 {
     public int Group { get; init; }
@@ -13,39 +17,48 @@ internal sealed record RaftOptions
     /// <summary>The number that identifies this member's data directory. It must increase whenever the directory is replaced.</summary>
     public required ulong Incarnation { get; init; }
 
-    /// <summary>The founding members including this one, in ascending order; none for a node that joins.</summary>
+    /// <summary>The initial members including this one, in ascending order; none for a node that joins.</summary>
     public required ImmutableArray<MemberId> Members { get; init; }
 
     /// <summary>
-    /// Whether this member joins an existing cluster instead of founding one. It learns the members only from the log or a snapshot.
+    /// Whether this member joins an existing cluster instead of bootstrapping one. It learns the members only from the log or a snapshot.
     /// </summary>
     public bool IsJoining { get; init; }
 
-    /// <summary>Whether the data directory is a copy, which may lack entries that this member has acknowledged.</summary>
+    /// <summary>
+    /// Whether the data directory was copied, for example from a volume snapshot, and so may lack entries that this member has
+    /// acknowledged.
+    /// </summary>
     public bool IsCopy { get; init; }
 
-    /// <summary>Whether the operator lets this copy complete a majority. The elected leader still skips terms and revisions.</summary>
+    /// <summary>
+    /// Whether the operator allows the vote of this copied directory to complete a majority. The elected leader still skips terms and
+    /// revisions.
+    /// </summary>
     public bool IsCopyConfirmed { get; init; }
 
     /// <summary>
-    /// The XOR of two random process ids: of the process that closed these files, and of this one. Null unless they were closed cleanly.
+    /// Identifies this restart: the XOR of the random IDs of the process that closed the data directory and of this process. A peer that
+    /// saw the same restart proves that a copy is complete. Null unless the directory was closed cleanly.
     /// </summary>
     public ulong? RestartId { get; init; }
 
-    /// <summary>Whether the operator is moving the whole cluster, and so vouches for the copies.</summary>
+    /// <summary>
+    /// Whether the operator is moving the whole cluster to copied directories, so that a majority of copies may elect a leader.
+    /// </summary>
     public bool IsMoving { get; init; }
 
     /// <summary>Whether the members bootstrap their cluster from a backup, whose original cluster may have continued.</summary>
     public bool IsSeededFromBackup { get; init; }
 
-    /// <summary>Null if the cluster never skips terms and revisions.</summary>
+    /// <summary>Supplies the terms and revisions to skip to after a restore. Null if the cluster never skips them.</summary>
     public IRollbackFence? RollbackFence { get; init; }
 
     /// <summary>This member's name and addresses, which it sends to the leader.</summary>
     public MemberContact Contact { get; init; } = MemberContact.Unknown;
 
     /// <summary>
-    /// The founders' names and addresses from the configuration file. The leader adds them to the log if they are missing.
+    /// The initial members' names and addresses from the configuration file. The leader adds them to the log if they are missing.
     /// </summary>
     public ImmutableArray<Newcomer> Contacts { get; init; } = [];
 
@@ -91,7 +104,7 @@ internal sealed record RaftOptions
     /// <summary>A lower limit than <see cref="LogMemoryBytes"/>, for entries that are applied and that no follower lacks.</summary>
     public long SettledLogMemoryBytes { get; init; } = long.MaxValue;
 
-    /// <summary>The maximum total size of uncommitted entries in a leader's log. Further proposals are refused.</summary>
+    /// <summary>The maximum total size of uncommitted entries in a leader's log. Further proposals are rejected.</summary>
     public long UncommittedSizeBytes { get; init; } = 1L << 30;
 
     /// <summary>The number of entries that compaction retains, so that followers that are slightly behind need no snapshot.</summary>

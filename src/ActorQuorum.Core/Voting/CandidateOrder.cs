@@ -3,7 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <summary>
-/// Sorts the better candidate first. Names, addresses and ids break ties, so two different candidates never compare equal.
+/// Ranks the candidates for master in the broadcast election, best first: by earliest start time or by lowest port. Names, addresses and
+/// IDs break ties, so two different candidates never compare equal.
 /// </summary>
 internal sealed class CandidateOrder(VotingMetric metric) : IComparer<VotingMember>
 {

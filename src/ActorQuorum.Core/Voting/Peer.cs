@@ -2,7 +2,11 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <summary>The last known state of another node. Times use this node's clock unless stated otherwise.</summary>
+/// <summary>
+/// What a <see cref="VotingCore"/> (one node of the broadcast election) knows about another node. A beat is the periodic heartbeat that
+/// carries a node's vote, a formation is a group of nodes that elects one master, and its roster lists the members that count toward a
+/// majority. Times use this node's clock unless stated otherwise.
+/// </summary>
 internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
 {
     public static readonly TimeSpan Never = TimeSpan.FromDays(-36500);
@@ -35,6 +39,7 @@ internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
 
     public long LastSequence { get; set; }
 
+    /// <summary>The peer's most recent beat, or null before the first.</summary>
     public Beat? Last { get; set; }
 
     /// <summary>Whether messages were getting through in both directions at the last check.</summary>
@@ -52,16 +57,19 @@ internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
 
     public TimeSpan ContactsSentAt { get; set; } = Never;
 
-    /// <summary>How long to wait before resending the contact list.</summary>
+    /// <summary>How long to wait before gossiping the list of known nodes to this peer again.</summary>
     public TimeSpan ContactsPause { get; set; }
 
     public TimeSpan RefusedAt { get; set; } = Never;
 
     public FormationId Formation => Last?.Epoch.Formation ?? FormationId.None;
 
+    /// <summary>Whether the peer says that it is the acting master.</summary>
     public bool ClaimsToAct => Last?.ClaimState == ClaimState.Acting;
 
-    /// <summary>Whether the peer can help found a new formation, because it has no formation or its formation has no majority.</summary>
+    /// <summary>
+    /// Whether the peer can help bootstrap a new formation, because it has no formation or its formation has no majority.
+    /// </summary>
     public bool IsUnbound =>
         Last is { } last && last.Participation != Participation.Abstaining
         && (last.Epoch.IsNone || last.Participation == Participation.Waiting);

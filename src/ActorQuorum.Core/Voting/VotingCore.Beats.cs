@@ -2,12 +2,14 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>
-/// Sends this node's vote to every peer in each heartbeat interval and after any change. A beat from the master is answered
-/// immediately, so the master renews its lease within one round trip. The reply takes the place of the next regular beat.
-/// </content>
+// The heartbeats ("beats") of the broadcast election. Each node sends its vote and epoch to every peer once per heartbeat interval and
+// after any change. A follower replies to its master's beat immediately, instead of sending its next regular beat, so that the master
+// renews its lease within one round trip. A formation is a group of nodes with one master, and its roster is its member list.
 internal sealed partial class VotingCore
 {
+    /// <summary>
+    /// A peer that is silent for this many heartbeat intervals is sent beats only every <see cref="SlowBeats"/> intervals.
+    /// </summary>
     private const int HeartbeatsPerSilentPeer = 25;
 
     private const int SlowBeats = 5;
@@ -58,7 +60,7 @@ internal sealed partial class VotingCore
         return true;
     }
 
-    /// <summary>Sends beats if the announced state has changed or a heartbeat is due. Called once per turn.</summary>
+    /// <summary>Sends beats if the announced state has changed or a heartbeat is due. Called once per batch of inputs.</summary>
     private void SendBeats()
     {
         if (_leaving is not null || _isStopped) return;

@@ -3,10 +3,11 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>
-/// No node acts as master before its election is complete. The winner of the vote claims the next epoch, and becomes master
-/// once a majority has durably accepted that epoch. The vote picks a candidate, and the epoch guarantees a single master (Raft §5.2).
-/// </content>
+// The second phase of the broadcast election. The vote only picks a candidate; epochs guarantee a single master, like terms in Raft §5.2.
+// (1) The winner of the vote claims the next epoch, and sends it with its roster (the member list) in a RosterUpdate. (2) A peer accepts
+// and stores the epoch, unless it has promised to follow another master or has a newer roster. (3) The claimant becomes master once a
+// majority has accepted the epoch, and abandons the claim after a timeout or a higher epoch. The first claim among a group of nodes also
+// creates their formation, which is the group's identity.
 internal sealed partial class VotingCore
 {
     private TimeSpan _claimedAt;
@@ -29,8 +30,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Creates the roster of a new formation. It includes lost nodes, so the founder needs a majority of all nodes that it has ever been
-    /// connected to.
+    /// Creates the roster of a new formation. It includes lost nodes, so the first master needs a majority of all nodes that it has ever
+    /// been connected to.
     /// </summary>
     private Roster FoundingRoster(long counter)
     {
@@ -81,8 +82,8 @@ internal sealed partial class VotingCore
         _seenCounter = Math.Max(_seenCounter, update.Epoch.Counter);
         _isDirty = true;
 
-        // Record the sender's new stamp without waiting for its next beat. Otherwise its roster would look stale, this node would vote
-        // for another candidate, and a master that changes the roster often would be made to hand over.
+        // Record the sender's new roster version without waiting for its next beat. Otherwise its roster would look stale, this node would
+        // vote for another candidate, and a master that changes the roster often would be made to resign.
         if (peer.Last is { } last && last.Epoch.Formation == update.Epoch.Formation && update.Roster.Stamp.CompareTo(last.Stamp) > 0)
             peer.Last = last with { Stamp = update.Roster.Stamp };
         if (IsActingNow) return;

@@ -2,9 +2,9 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>
-/// Gossips the contact list to new peers and to peers whose list differs. A node that reaches one peer thus finds all the others.
-/// </content>
+// Peer discovery by gossip in the broadcast election. Each heartbeat (beat) carries a hash of the sender's live peers. A node sends its
+// list of peers to new peers and, with exponential backoff, to peers whose hash differs, so a node that reaches one peer finds all the
+// others. This file also bounds the peer list, but never evicts members of the roster, which count toward the majority.
 internal sealed partial class VotingCore
 {
     private static readonly TimeSpan s_minContactsPause = TimeSpan.FromSeconds(1);
@@ -43,7 +43,9 @@ internal sealed partial class VotingCore
         Report(new MemberRefused(member, RefusalReason.Full, null));
     }
 
-    /// <summary>Removes the oldest contact that never answered, to make room. Such contacts may come from forged datagrams.</summary>
+    /// <summary>
+    /// Evicts the oldest contact that has never responded, to free a slot in the peer list. Such contacts may come from forged datagrams.
+    /// </summary>
     private bool DropSilentContact()
     {
         Peer? oldest = null;

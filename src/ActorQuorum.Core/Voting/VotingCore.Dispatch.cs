@@ -2,10 +2,9 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>
-/// A node that leaves gracefully ("dispatches") sends a goodbye, and resends it until every live peer has acknowledged it or
-/// a short timeout expires. Only then does the node stop, so the goodbye cannot be lost in its own send queue.
-/// </content>
+// Graceful leaving (called "dispatch") in the broadcast election. The node sends a Goodbye, and resends it until every live peer has
+// acknowledged it or a short timeout expires. Only then does it stop, so the message cannot be lost in its own send queue. Unlike a lost
+// node, a node that has left no longer counts toward the majority.
 internal sealed partial class VotingCore
 {
     private const int MaxRemembered = 1024;

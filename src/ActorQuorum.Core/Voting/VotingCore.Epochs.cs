@@ -2,12 +2,16 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>An epoch must be durable before this node announces it or acts in it.</content>
+// Accepting and storing epochs in the broadcast election. An epoch identifies one master's tenure, like a Raft term, within a formation (a
+// group of nodes that elects one master). By accepting an epoch, a node promises not to follow another master for a while. The epoch must
+// be durable before the node announces it or acts in it.
 internal sealed partial class VotingCore
 {
     private readonly SortedSet<FormationId> _formerFormations = [];
     private VotingEpoch _epoch;
     private VotingEpoch _persisting;
+
+    /// <summary>The node that claimed the accepted epoch: its master or would-be master, which may be this node.</summary>
     private MemberId _holder;
     private ClaimState _claimState;
     private EpochClaim _previousClaim;
@@ -31,7 +35,10 @@ internal sealed partial class VotingCore
     /// </summary>
     private bool IsBound => !_holder.IsNone && _holder != Self.Id && !_isReleased && _now - _holderHeardAt < PromisedTime;
 
-    /// <summary>A master with a longer setting than this node's also acts for longer.</summary>
+    /// <summary>
+    /// How long the promise to follow the master lasts after its last message. The master's setting applies if it is longer than this
+    /// node's, because such a master also has a longer lease.
+    /// </summary>
     private TimeSpan PromisedTime =>
         _peers.TryGetValue(_holder, out var master) && master.Last is { } beat && beat.LostAfter > _options.LostAfter
             ? beat.LostAfter

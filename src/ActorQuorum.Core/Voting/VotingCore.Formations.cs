@@ -2,16 +2,15 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>
-/// Merges formations. When two formations meet, the younger formation's master resigns, and then its members join the older formation.
-/// A node without a formation joins any formation that has a master.
-/// </content>
+// Merges formations in the broadcast election. A formation is a group of nodes that has elected a master, and two can arise when groups
+// start without seeing each other. When they meet, the younger formation's master resigns, and then its members ask to join the older
+// formation. A node without a formation joins any formation that has a master.
 internal sealed partial class VotingCore
 {
     private FormationId _joining;
     private long _openSince;
 
-    /// <summary>Whether this node could help to found a formation.</summary>
+    /// <summary>Whether this node could help bootstrap a new formation, because it has none or its own cannot elect a master.</summary>
     private bool IsOpen => _participation != Participation.Abstaining && (!HasFormation || _participation == Participation.Waiting);
 
     private void ChooseFormation()

@@ -1,8 +1,9 @@
 namespace ActorQuorum.Core.Voting;
 
-/// <content>
-/// Determines which members are live, lost or gone. A node leaves unless live members outnumber lost members.
-/// </content>
+// Failure detection in the broadcast election. A peer is live while heartbeats get through in both directions, and lost when it goes silent
+// without a goodbye. Lost members of the roster (the member list of this node's group, or formation) still count toward the majority. A
+// node whose live members do not outnumber the lost ones may be on the minority side of a partition, so it resigns, and then stops or
+// waits.
 internal sealed partial class VotingCore
 {
     private TimeSpan _silenceFloor;
@@ -96,8 +97,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// A peer counts toward the majority if it has a valid roster entry, or if this node has no formation and the peer could help
-    /// found one.
+    /// A peer counts toward the majority if it has a valid roster entry, or if this node has no formation and the peer could help bootstrap
+    /// one.
     /// </summary>
     private bool IsCounted(Peer peer)
     {
@@ -167,8 +168,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// If this node's formation has lost its majority or never had a master, the node offers to help found a new formation.
-    /// It remains a member of the old formation until it accepts another epoch.
+    /// If this node's formation has lost its majority or never had a master, the node offers to help bootstrap a new formation. It remains
+    /// a member of the old formation until it accepts another epoch.
     /// </summary>
     private void UpdateParticipation()
     {

@@ -2,12 +2,10 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>
-/// The master's lease. It lasts for <see cref="VotingOptions.StopAfter"/> from when the master SENT the last beat that a majority
-/// acknowledged. Each of those members refuses other masters for <see cref="VotingOptions.LostAfter"/> from when it RECEIVED that beat.
-/// The old master therefore stops before a new master starts, regardless of message delays, provided that no clock drifts by more than
-/// <see cref="VotingOptions.DriftBound"/>.
-/// </content>
+// The master's lease in the broadcast election. It lasts for StopAfter from when the master sent the last heartbeat that a majority
+// acknowledged. Each of those members rejects other masters for the longer LostAfter from when it received that heartbeat. The old master
+// therefore stops before a new master starts, regardless of message delays, provided that no clock drifts by more than
+// VotingOptions.DriftBound.
 internal sealed partial class VotingCore
 {
     private readonly List<TimeSpan> _followedAt = [];

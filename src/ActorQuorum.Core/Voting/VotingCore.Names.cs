@@ -2,10 +2,9 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>
-/// If two live nodes have the same name, one keeps the name and the other is refused and stops. These criteria pick the
-/// winner, in order: having a formation, the older formation, the higher epoch, the newer roster, being in the roster, the earlier start.
-/// </content>
+// Resolves duplicate node names in the broadcast election. If two live nodes have the same name, one keeps it, and the other is rejected
+// and stops. These criteria pick the winner, in order: belonging to a formation (a group that elects a master), the older formation, the
+// higher epoch, the newer roster (member list), being in the roster, and the earlier start.
 internal sealed partial class VotingCore
 {
     private void ResolveNameConflicts()
@@ -20,7 +19,7 @@ internal sealed partial class VotingCore
 
     /// <summary>
     /// Whether <paramref name="one"/> wins a name conflict with <paramref name="other"/>. The decision uses only what both nodes have
-    /// announced. Otherwise two nodes with different rosters could refuse each other, and both would stop.
+    /// announced. Otherwise two nodes with different rosters could reject each other, and both would stop.
     /// </summary>
     private bool HasPriority(VotingMember one, VotingEpoch epoch, RosterStamp stamp, VotingMember other, Beat otherBeat)
     {
@@ -59,7 +58,7 @@ internal sealed partial class VotingCore
 
     private void OnRefusal(Peer peer, Refusal refusal)
     {
-        // The refusal may be stale if this node has accepted another epoch since, for example by joining a formation.
+        // The rejection may be stale if this node has accepted another epoch since, for example by joining a formation.
         if (refusal.SeenEpoch != AnnouncedClaim.Epoch) return;
         if (refusal.Why == RefusalReason.Full) Report(new MemberRefused(Self, RefusalReason.Full, null));
         if (refusal is not { Why: RefusalReason.NameTaken, Holder: { } holder } || holder.Id == Self.Id) return;

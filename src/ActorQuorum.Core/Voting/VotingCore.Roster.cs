@@ -3,10 +3,10 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>
-/// Maintains the roster. Only an acting master changes it, one change at a time. A change completes when majorities of both the old and
-/// the new members have the new roster (Raft §6). The minority side of a partition therefore cannot gain a majority by adding nodes.
-/// </content>
+// Membership changes in the broadcast election. The roster lists the members of a formation (a group of nodes with one master) that count
+// toward a majority. Only the acting master changes it, one change at a time, by joint consensus (Raft §6): a change completes when
+// majorities of both the old and the new members have the new roster. The minority side of a partition therefore cannot gain a majority by
+// adding nodes.
 internal sealed partial class VotingCore
 {
     private Roster _roster = Roster.Empty;
@@ -105,7 +105,8 @@ internal sealed partial class VotingCore
     {
         if (FindNameHolder(peer) is { } holder)
         {
-            // Refuse the peer only if the name's holder is still sending. The holder may be the same node before a restart.
+            // Reject the peer only if the node that has its name is still sending, because that node may be the peer itself before a
+            // restart.
             if (HasBeenHeardSince(holder, peer)) Refuse(peer, RefusalReason.NameTaken, holder);
             return false;
         }

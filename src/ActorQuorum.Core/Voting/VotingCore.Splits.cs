@@ -2,10 +2,9 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>
-/// Resolves split votes. The largest group of voters stays, and a tie goes to the group with the better candidate.
-/// All other nodes leave, and the votes are counted again.
-/// </content>
+// Resolves lasting split votes in the broadcast election. The largest group of nodes that vote alike stays, and a tie goes to the group
+// with the better candidate. All other nodes stop or abstain for a while, depending on the OnMinority option, so that the remaining nodes
+// can reach a majority.
 internal sealed partial class VotingCore
 {
     private static readonly TimeSpan s_abstainFor = TimeSpan.FromSeconds(5);

@@ -3,6 +3,7 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
+/// <summary>Whether a node of the broadcast election can reach another node.</summary>
 internal enum MemberState
 {
     Live = 0,
@@ -14,10 +15,10 @@ internal enum MemberState
     Known = 2,
 }
 
-/// <summary>A member, as seen by one node.</summary>
+/// <summary>Another node as this node sees it. <c>IsInRoster</c> is whether it is in the member list that determines majorities.</summary>
 internal readonly record struct MemberView(VotingMember Member, MemberState State, bool IsInRoster);
 
-/// <content>The state that programs and operators can see.</content>
+// The read-only state of the broadcast election that the node reports to applications and operators.
 internal sealed partial class VotingCore
 {
     private ImmutableArray<MemberView> _others = [];

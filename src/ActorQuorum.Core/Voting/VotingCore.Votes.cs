@@ -2,10 +2,10 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <content>
-/// Votes for the best candidate that this node can reach. A node claims mastership once the votes have settled and
-/// it has a majority of all nodes, both live and lost.
-/// </content>
+// The first phase of the broadcast election. Each node votes for the best candidate that it can reach, and counts the votes in its peers'
+// heartbeats. A node claims mastership once the votes have stopped changing and it has a majority of all nodes, both live and lost. In a
+// formation (a group that has elected a master before), the voters are the members in its roster. Otherwise the nodes vote to bootstrap a
+// new formation.
 internal sealed partial class VotingCore
 {
     private static readonly CandidateOrder s_byBirth = new(VotingMetric.EarliestBirth);
@@ -16,7 +16,7 @@ internal sealed partial class VotingCore
 
     private bool IsSettled => _now - _settledSince >= _options.Settle;
 
-    /// <summary>Whether this node votes within its formation. Otherwise it votes to found a new one.</summary>
+    /// <summary>Whether this node votes within its formation. Otherwise it votes to bootstrap a new one.</summary>
     private bool VotesInFormation => HasFormation && _participation == Participation.Ordinary;
 
     private void ChooseVote()
@@ -31,7 +31,7 @@ internal sealed partial class VotingCore
 
     /// <summary>
     /// Returns the best candidate among the formation's members that have the newest roster. A vote for any other node would be wasted,
-    /// because its claim would be refused (Raft §5.4.1). A peer with a newer roster qualifies even if this node's roster does not list it
+    /// because its claim would be rejected (Raft §5.4.1). A peer with a newer roster qualifies even if this node's roster does not list it
     /// yet. A node without a formation also calls this method, to vote in the formation that it expects to join.
     /// </summary>
     private MemberId FindBestCandidate(FormationId formation)
@@ -85,7 +85,7 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Returns the oldest known formation that can elect a master. A node without a formation joins it instead of founding a new one.
+    /// Returns the oldest known formation that can elect a master. A node without a formation joins it instead of bootstrapping a new one.
     /// </summary>
     private FormationId OldestElectingFormation()
     {
@@ -123,6 +123,7 @@ internal sealed partial class VotingCore
     private MemberId GetVote(MemberId id) =>
         id == Self.Id ? _vote : _peers.TryGetValue(id, out var peer) && peer.IsLive && IsElector(peer) ? peer.Last!.Vote : MemberId.None;
 
+    /// <summary>Counts the votes per candidate. A hash of all votes detects any change, which restarts the settling period.</summary>
     private void Tally(out int electors, out int silent, out int abstaining)
     {
         _tally.Clear();

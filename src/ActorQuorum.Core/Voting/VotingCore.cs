@@ -3,10 +3,21 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <summary>
-/// One node in the constant election, as a deterministic state machine without I/O. <see cref="Step"/> takes inputs, and
-/// <see cref="EndTurn"/> returns their effects. A turn is any number of steps followed by one <see cref="EndTurn"/>.
-/// This file contains the state, inputs and outputs. Each rule has its own file.
+/// One node of the broadcast election (<c>aq vote</c>), as a deterministic state machine without I/O. This lease-based election picks one
+/// master among nodes that discover each other, without a configured member list or a replicated log. The caller passes a batch of inputs
+/// (a turn) to <see cref="Step"/>, and then carries out the effects from <see cref="EndTurn"/>.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Every node sends every peer periodic heartbeats (beats) with its vote for the best candidate that it can reach.</item>
+/// <item>The winner claims the next epoch, which is like a Raft term, and becomes master once a majority has durably accepted it.</item>
+/// <item>The master holds a lease that the majority's replies renew, and resigns when the lease expires.</item>
+/// <item>The nodes that elected a master are a formation, and its roster lists the members that count toward a majority. The master adds
+/// and removes members by joint consensus.</item>
+/// <item>When two formations meet, the younger one joins the older one.</item>
+/// </list>
+/// This file contains the state, inputs and outputs. Each rule has its own file.
+/// </remarks>
 internal sealed partial class VotingCore
 {
     /// <summary>The upper bound for epoch counters, which is never reached in practice.</summary>

@@ -3,8 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <summary>
-/// The work that the actors must carry out after <see cref="VotingCore.EndTurn"/>, in the order in which the properties are declared.
-/// Each core reuses one instance and clears it before each turn.
+/// The output of the broadcast election's state machine for one batch of inputs (a turn). The node's actors must carry out this work after
+/// <see cref="VotingCore.EndTurn"/>, in the order in which the properties are declared. Each core clears and reuses one instance.
 /// </summary>
 internal sealed class VotingEffects
 {
@@ -48,6 +48,9 @@ internal sealed class VotingEffects
     }
 }
 
+/// <summary>
+/// A request to store an epoch durably. Report completion with an <see cref="EpochDurable"/> that has the same sequence number.
+/// </summary>
 internal sealed record PersistEpoch(VotingEpoch Epoch, long Sequence);
 
 internal enum VotingRole

@@ -2,7 +2,10 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <summary>An event to log. All event types are declared in this file. Node counts include this node.</summary>
+/// <summary>
+/// An event that the broadcast election (<see cref="VotingCore"/>) reports for logging. All event types are declared in this file. Node
+/// counts include this node.
+/// </summary>
 internal abstract record VotingEvent;
 
 /// <summary>There is a new master, which may be this node. Logged as "C set A as new master".</summary>
@@ -20,13 +23,13 @@ internal sealed record MemberLost(VotingMember Member, TimeSpan Silence, int Liv
 /// <summary>A member said goodbye. Logged as "B left gracefully".</summary>
 internal sealed record MemberDispatched(VotingMember Member) : VotingEvent;
 
-/// <summary>This slave has a new roster with no change in progress. Logged as "B counts 3 members".</summary>
+/// <summary>This follower has received a new roster (member list) with no change in progress. Logged as "B counts 3 members".</summary>
 internal sealed record RosterSettled(int Members) : VotingEvent;
 
-/// <summary>A member joined another formation.</summary>
+/// <summary>A member joined another formation, which is a separate group of nodes with its own master.</summary>
 internal sealed record MemberLeft(VotingMember Member, FormationId Formation) : VotingEvent;
 
-/// <summary>A node was refused. In a name conflict, <paramref name="Holder"/> is the node that keeps the name.</summary>
+/// <summary>A node was not allowed to join. In a name conflict, <paramref name="Holder"/> is the node that keeps the name.</summary>
 internal sealed record MemberRefused(VotingMember Member, RefusalReason Why, VotingMember? Holder) : VotingEvent;
 
 /// <summary>This node joins the older of two formations that have met.</summary>

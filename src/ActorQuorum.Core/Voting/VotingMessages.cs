@@ -3,7 +3,11 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-/// <summary>A message between members. All message types are declared in this file.</summary>
+/// <summary>
+/// A message between the nodes of the broadcast election (<see cref="VotingCore"/>). All message types are declared in this file. An epoch
+/// is one master's tenure, like a Raft term. A formation is a group of nodes that elects one master, and its roster lists the members that
+/// count toward a majority.
+/// </summary>
 internal abstract record VotingMessage(MemberId From, MemberId To);
 
 /// <summary>The state of the sender's own claim to the epoch in its message.</summary>
@@ -18,7 +22,7 @@ internal enum ClaimState
     /// <summary>The sender acts as master in this epoch.</summary>
     Acting = 2,
 
-    /// <summary>The sender has permanently given up this epoch. Its followers may follow another master.</summary>
+    /// <summary>The sender has permanently resigned from this epoch. Its followers may follow another master.</summary>
     Resigned = 3,
 }
 
@@ -28,7 +32,7 @@ internal enum Participation
     /// <summary>The sender votes, within its formation if it has one.</summary>
     Ordinary = 0,
 
-    /// <summary>The sender's formation has lost its majority, so the sender is available to found a new formation.</summary>
+    /// <summary>The sender's formation has lost its majority, so the sender is available to bootstrap a new formation.</summary>
     Waiting = 1,
 
     /// <summary>The sender withdrew after a split vote, and is waiting for the remaining nodes to agree.</summary>
@@ -58,7 +62,7 @@ internal sealed record Beat(
     long Counter, FormationId Joining, long OpenSince, Participation Participation, ulong ContactsHash)
     : VotingMessage(From, To)
 {
-    /// <summary>The value of a beat that states none. It is a part of the wire format.</summary>
+    /// <summary>The value of <see cref="LostAfter"/> if an encoded beat omits it. This default is part of the wire format.</summary>
     public static readonly TimeSpan UsualLostAfter = TimeSpan.FromMilliseconds(800);
 
     /// <summary>The sender's <see cref="VotingOptions.LostAfter"/>. A master relies on its followers to wait this long.</summary>
@@ -88,12 +92,12 @@ internal sealed record Goodbye(MemberId From, MemberId To, VotingEpoch Epoch, bo
 
 internal sealed record GoodbyeAcknowledged(MemberId From, MemberId To) : VotingMessage(From, To);
 
-/// <summary>Refuses to let the receiver join.</summary>
+/// <summary>Rejects the receiver as a member.</summary>
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
 /// <param name="Why">The reason.</param>
 /// <param name="Holder">The node that already has the receiver's name; null for other reasons.</param>
-/// <param name="SeenEpoch">The receiver's epoch as known to the sender. If it has changed since, the refusal is not valid.</param>
+/// <param name="SeenEpoch">The receiver's epoch as known to the sender. If it has changed since, the rejection is stale.</param>
 internal sealed record Refusal(MemberId From, MemberId To, RefusalReason Why, VotingMember? Holder, VotingEpoch SeenEpoch)
     : VotingMessage(From, To);
 

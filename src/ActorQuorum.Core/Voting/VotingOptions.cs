@@ -22,14 +22,12 @@ internal enum OnMinority
     Wait = 1,
 }
 
-/// <summary>
-/// The settings of one node in a constant election.
-/// </summary>
+/// <summary>The settings of <see cref="VotingCore"/>, one node of the lease-based broadcast election.</summary>
 /// <remarks>
 /// Two masters never act at the same time, provided that no clock drifts by more than <see cref="DriftBound"/>. A master acts for
-/// <see cref="StopAfter"/> after sending a beat that a majority acknowledges, while its followers wait for <see cref="LostAfter"/>
-/// after receiving that beat. Suspending a machine stops its clock, so a master that resumes may overlap with its successor for up to
-/// <see cref="StopAfter"/>.
+/// <see cref="StopAfter"/> after sending a heartbeat (beat) that a majority acknowledges, while its followers wait for
+/// <see cref="LostAfter"/> after receiving that beat. Suspending a machine stops its clock, so a master that resumes may overlap with its
+/// successor for up to <see cref="StopAfter"/>.
 /// </remarks>
 internal sealed record VotingOptions
 {

@@ -3,8 +3,9 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Core.Raft.Log;
 
 /// <summary>
-/// Turns a member into a single-node cluster by rewriting its disk, without consulting other members (docs/internals/protocols.md,
-/// "Identity"). This is safe only because members of the old cluster ignore messages with the new cluster id.
+/// Turns a member into a single-node cluster by rewriting its durable state, without consulting other members, like etcd's
+/// <c>--force-new-cluster</c>. <c>aq solo</c> and <c>aq recover</c> rely on it. This is safe only because members of the old cluster ignore
+/// messages with the new cluster ID.
 /// </summary>
 internal static class ClusterOfOne
 {

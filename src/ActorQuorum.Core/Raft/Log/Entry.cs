@@ -13,8 +13,8 @@ internal enum EntryKind
     Configuration = 2,
 
     /// <summary>
-    /// Raises the cluster's feature level. It is not a command, because version 0.1.0 skips a command that it does not know. It
-    /// refuses an entry of an unknown kind.
+    /// Raises the cluster's feature level. It is a separate kind because version 0.1.0 would silently skip an unknown command, whereas it
+    /// rejects an entry of an unknown kind.
     /// </summary>
     FeatureLevel = 3,
 }
@@ -29,7 +29,7 @@ internal sealed record Entry(long Index, long Term, EntryKind Kind, ReadOnlyMemo
     /// <summary>The per-entry overhead that counts toward size limits, in addition to the payload.</summary>
     public const int OverheadBytes = 32;
 
-    /// <summary>The size of a command that recovery has left on the disk. <see cref="Payload"/> is then empty.</summary>
+    /// <summary>The size of a payload that was not loaded from the disk at startup. <see cref="Payload"/> is then empty.</summary>
     public int UnloadedBytes { get; init; }
 
     public int SizeBytes => OverheadBytes + Payload.Length + UnloadedBytes;

@@ -6,14 +6,19 @@ namespace ActorQuorum.Core.Raft.Log;
 /// <summary>State that must be durable before a dependent message is sent (Raft figure 2, "persistent state").</summary>
 /// <param name="Term">The latest known term.</param>
 /// <param name="Vote">The member that this node voted for in <paramref name="Term"/>, or none.</param>
-/// <param name="Proven">Whether this node can vote, because the cluster has accepted its directory (docs/internals/protocols.md).</param>
-/// <param name="Founding">The founding members and the ids of their data directories; empty until this node knows all of them.</param>
+/// <param name="Proven">
+/// Whether this node may vote, which requires that the cluster has recorded its data directory. This keeps a member that lost its disk from
+/// voting twice.
+/// </param>
+/// <param name="Founding">
+/// The members that bootstrapped the cluster, with the IDs of their data directories; empty until this node knows all of them.
+/// </param>
 internal sealed record HardState(long Term, MemberId Vote, bool Proven, ImmutableArray<Voter> Founding)
 {
     public static HardState Initial { get; } = new(0, MemberId.None, false, []);
 
     /// <summary>
-    /// Returns an FNV-1a hash of the founding members, or zero if there are none. The hash identifies the cluster that a log belongs to,
+    /// Returns an FNV-1a hash of the initial members, or zero if there are none. The hash identifies the cluster that a log belongs to,
     /// because entries from different clusters can have the same index and term but different content.
     /// </summary>
     public static ulong ComputeFingerprint(ImmutableArray<Voter> founders)

@@ -2,13 +2,19 @@ using System.Collections.Immutable;
 
 namespace ActorQuorum.Core.Raft.Log;
 
-/// <summary>Asks for entries that are only on the disk. The answer can have fewer of them, or none if the log has changed.</summary>
+/// <summary>
+/// A request from the Raft core to read log entries that are no longer in memory. The result can have fewer entries, or none if the log has
+/// changed.
+/// </summary>
 /// <param name="Reader">The follower that needs them, or none for the state machine.</param>
 /// <param name="From">The first index.</param>
 /// <param name="Last">The highest index to read.</param>
 internal readonly record struct LogRead(MemberId Reader, long From, long Last);
 
-/// <summary>Supplies one reader with entries, from memory or from the disk. It holds the result of at most one disk read.</summary>
+/// <summary>
+/// Supplies one consumer of the Raft log (a follower or the state machine) with entries, from memory or from the disk. The core does no
+/// I/O, so for evicted entries the cursor emits a <see cref="LogRead"/> and buffers its result.
+/// </summary>
 internal sealed class LogCursor(MemberId reader)
 {
     private ImmutableArray<Entry> _read = [];

@@ -14,12 +14,12 @@ internal sealed class MembershipHistory(Membership founding)
     /// <summary>The latest configuration in the log, committed or not.</summary>
     public Membership Latest => _configurations[^1].Membership;
 
-    /// <summary>The index of <see cref="Latest"/>; zero for the founding configuration.</summary>
+    /// <summary>The index of <see cref="Latest"/>; zero for the initial configuration.</summary>
     public long LatestIndex => _configurations[^1].Index;
 
     /// <summary>
-    /// The voters in the first leader's configuration, or the single member left by <see cref="ClusterOfOne"/>.
-    /// Snapshots store the founders too, because compaction removes the entry that lists them.
+    /// The cluster's initial members: the voters in the first leader's configuration, or the single member left by
+    /// <see cref="ClusterOfOne"/>. Snapshots store them too, because compaction removes the entry that lists them.
     /// </summary>
     public ImmutableArray<Voter> Founders
     {
@@ -59,14 +59,17 @@ internal sealed class MembershipHistory(Membership founding)
     public void TruncatedFrom(long index) => _configurations.RemoveAll(c => c.Index >= index && c.Index > 0);
 
     /// <summary>
-    /// Sets the initial configuration when the cluster is founded, unless a newer configuration was restored from a snapshot.
+    /// Sets the initial configuration when the cluster is bootstrapped, unless a newer configuration was restored from a snapshot.
     /// </summary>
     public void SetFoundingMembership(Membership membership)
     {
         if (_configurations[0].Index == 0) _configurations[0] = (0, membership);
     }
 
-    /// <summary>Starts a new history with the configuration in a snapshot. After a seed, the founding configuration applies.</summary>
+    /// <summary>
+    /// Starts a new history with the configuration in a snapshot. If the snapshot is the restored backup that a new cluster starts from,
+    /// the initial configuration applies instead.
+    /// </summary>
     public void Restart(SnapshotMetadata metadata)
     {
         var hasNone = metadata.IsSeed || metadata.Membership.Members.IsEmpty;

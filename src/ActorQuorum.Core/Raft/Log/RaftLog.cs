@@ -4,9 +4,9 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.Core.Raft.Log;
 
 /// <summary>
-/// The core's log. It tracks which entries are durable and which have not been submitted to storage yet. Only the newest entries are
-/// in memory. Of those before <see cref="FirstLoadedIndex"/>, it knows the term and the size.
-/// Entries up to <see cref="BaseIndex"/> are committed and have been replaced by a snapshot (Raft §7).
+/// The in-memory view of the Raft log that <see cref="RaftCore"/> works on. It tracks which entries are durable and which have not been
+/// submitted to storage yet. Only the newest entries are in memory; for those before <see cref="FirstLoadedIndex"/>, it keeps just the term
+/// and the size. Entries up to <see cref="BaseIndex"/> are committed and have been replaced by a snapshot (Raft §7).
 /// </summary>
 internal sealed class RaftLog
 {

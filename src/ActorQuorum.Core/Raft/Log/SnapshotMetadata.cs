@@ -10,15 +10,15 @@ namespace ActorQuorum.Core.Raft.Log;
 /// <param name="Term">The term of that entry.</param>
 /// <param name="Membership">The latest configuration up to <paramref name="Index"/>.</param>
 /// <param name="Founding">
-/// The founding members: the voters in the log's first configuration, or the single member left by <see cref="ClusterOfOne"/>
-/// (docs/internals/protocols.md, "Identity").
+/// The cluster's initial members: the voters in the log's first configuration, or the single member left by <see cref="ClusterOfOne"/>.
 /// </param>
 internal sealed record SnapshotMetadata(long Index, long Term, Membership Membership, ImmutableArray<Voter> Founding)
 {
     public static SnapshotMetadata None { get; } = new(0, 0, Membership.Empty, []);
 
     /// <summary>
-    /// Whether the snapshot is the restored data that a new cluster begins with. It precedes the founding, so it binds no member.
+    /// Whether the snapshot is a restored backup that a new cluster starts from. It predates the bootstrap, so it records no member's data
+    /// directory.
     /// </summary>
     public bool IsSeed => Index > 0 && Founding.IsEmpty && Membership.Members.All(member => member.Incarnation == 0);
 

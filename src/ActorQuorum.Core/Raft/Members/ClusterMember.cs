@@ -12,8 +12,8 @@ internal sealed record ClusterMember(MemberId Id, ulong Incarnation)
     public bool IsOutgoing { get; init; }
 
     /// <summary>
-    /// The index of the entry that added the member; zero for founding members. A member that is removed and added again gets a new
-    /// session, so that the leader can ignore replies from the earlier session.
+    /// The index of the entry that added the member; zero for initial members. A member that is removed and added again gets a new session,
+    /// so that the leader can ignore replies from the earlier session.
     /// </summary>
     public long Session { get; init; }
 

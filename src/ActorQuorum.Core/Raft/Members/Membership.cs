@@ -59,11 +59,12 @@ internal sealed class Membership
     public ulong GetIncarnation(MemberId id) => Find(id)?.Incarnation ?? 0;
 
     /// <summary>
-    /// Whether this configuration, stored at <paramref name="index"/>, founds a new cluster (<c>ClusterOfOne</c>). That is the
-    /// only case in which an entry adds a member directly as a voter. Normal changes add it as a learner first.
+    /// Whether this configuration, stored at <paramref name="index"/>, starts a new cluster (<see cref="ClusterOfOne"/>). That is the only
+    /// case in which an entry adds a member directly as a voter. Normal changes add it as a learner first.
     /// </summary>
     public bool IsFoundedAt(long index) => Members.Any(member => member.IsVoter && member.Session == index);
 
+    /// <summary>Returns this membership with a new data directory recorded for one member.</summary>
     public Membership Bind(MemberId id, ulong incarnation) =>
         Select(member => member.Id == id ? member with { Incarnation = incarnation } : member);
 
@@ -86,6 +87,7 @@ internal sealed class Membership
     /// </summary>
     public bool IsDenied(Func<MemberId, bool> denies) => IsMajority(Voters, denies) || (IsJoint && IsMajority(Outgoing, denies));
 
+    /// <summary>Returns the highest index that a quorum has reached, given each member's index.</summary>
     public long GetQuorumIndex(Func<MemberId, long> getIndex)
     {
         var index = GetMajorityIndex(Voters, getIndex);

@@ -37,10 +37,11 @@ internal sealed record DetachMembers(ImmutableArray<MemberId> Members) : Members
 /// <summary>Changes a member's name or addresses. An empty string leaves the current value unchanged.</summary>
 internal sealed record UpdateContact(MemberId Member, MemberContact Contact) : MembershipChange;
 
+/// <summary>Why a membership change was rejected or failed.</summary>
 internal enum MembershipRefusal
 {
     /// <summary>
-    /// This node is not the leader, or is handing over leadership before its own removal. Nothing was changed. Retry on the leader.
+    /// This node is not the leader, or is transferring leadership before its own removal. Nothing was changed. Retry on the leader.
     /// </summary>
     NotLeader = 0,
 
@@ -56,7 +57,7 @@ internal enum MembershipRefusal
 
     NoSuchMember = 4,
 
-    /// <summary>The learner has not caught up, or never answered.</summary>
+    /// <summary>The learner has not caught up, or has never responded.</summary>
     LearnerNotReady = 5,
 
     /// <summary>The member is already a voter.</summary>

@@ -2,6 +2,10 @@ using System.Collections.Immutable;
 
 namespace ActorQuorum.Core.Raft.Members;
 
+/// <summary>
+/// The wire format in which a follower forwards a <see cref="MembershipChange"/> to the leader: one byte for the kind of change, followed
+/// by its fields.
+/// </summary>
 internal static class MembershipChangeEncoding
 {
     private const byte AttachKind = 1;

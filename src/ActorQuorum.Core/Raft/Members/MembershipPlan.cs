@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 
 namespace ActorQuorum.Core.Raft.Members;
 
-/// <summary>The result of planning a membership change.</summary>
-/// <param name="Next">The configuration to append; joint if the voters change (Raft §6). Null if the change is refused.</param>
-/// <param name="Refusal">The reason for a refusal.</param>
-/// <param name="Text">The details of a refusal, for the caller.</param>
+/// <summary>Validates a requested membership change and computes the configuration that the leader must append for it.</summary>
+/// <param name="Next">The configuration to append; joint if the voters change (Raft §6). Null if the change is rejected.</param>
+/// <param name="Refusal">Why the change is rejected.</param>
+/// <param name="Text">The error message for the caller.</param>
 internal readonly record struct MembershipPlan(Membership? Next, MembershipRefusal Refusal, string Text)
 {
     /// <summary>Plans a change to <paramref name="current"/>. The new configuration will be appended at <paramref name="index"/>.</summary>

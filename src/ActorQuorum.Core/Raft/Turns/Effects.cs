@@ -11,7 +11,7 @@ namespace ActorQuorum.Core.Raft.Turns;
 internal readonly record struct Accepted(long RequestId, long Index, long Term);
 
 /// <summary>
-/// A request was refused and had no effect, because this node is not the leader, is handing over leadership, or is overloaded.
+/// A request was rejected and had no effect, because this node is not the leader, is transferring leadership, or is overloaded.
 /// </summary>
 /// <param name="RequestId">The caller's id for the request.</param>
 /// <param name="IsOverloaded">Whether the node is the leader, but has too many uncommitted entries.</param>
@@ -20,7 +20,7 @@ internal readonly record struct Refused(long RequestId, bool IsOverloaded = fals
 /// <summary>Reads that can be served once the state machine has applied the read index, <paramref name="Index"/> (Raft §8).</summary>
 internal readonly record struct ReadReady(long Index, ImmutableArray<long> RequestIds);
 
-/// <summary>A membership change has been committed, so the caller can be answered.</summary>
+/// <summary>A membership change has been committed, so the caller's request is complete.</summary>
 internal readonly record struct ChangeDone(long RequestId, Membership Membership);
 
 /// <summary>
@@ -46,7 +46,7 @@ internal enum RoleCause
     /// <summary>A quorum voted for this node.</summary>
     VotesWon,
 
-    /// <summary>A majority refused to vote for this node, or the election timed out.</summary>
+    /// <summary>A majority denied this node its vote, or the election timed out.</summary>
     ElectionLost,
 
     /// <summary>A message with a higher term arrived.</summary>
@@ -58,7 +58,7 @@ internal enum RoleCause
     /// <summary>The leader stopped receiving replies from a quorum (dissertation §6.2).</summary>
     QuorumLost,
 
-    /// <summary>The previous leader handed over its leadership.</summary>
+    /// <summary>The previous leader transferred its leadership to this node.</summary>
     HandedOver,
 
     /// <summary>The leader was removed from the cluster, and the change is committed (Raft §6).</summary>
@@ -78,7 +78,8 @@ internal sealed record RoleChange(
     Role From, Role To, long Term, MemberId Leader, RoleCause Cause, MemberId Other, TimeSpan Silence, ImmutableArray<MemberId> Votes);
 
 /// <summary>
-/// The work that the actors must carry out after <see cref="RaftCore.EndTurn"/>. Each core clears and reuses a single instance.
+/// The output of the Raft core for one batch of inputs (a turn), like <c>Ready</c> in etcd's Raft library: the work that the node's actors
+/// must carry out after <see cref="RaftCore.EndTurn"/>. Each core clears and reuses a single instance.
 /// </summary>
 internal sealed class Effects
 {
@@ -90,7 +91,7 @@ internal sealed class Effects
     /// <summary>Entries to apply. They are committed and durable on this node.</summary>
     public ImmutableArray<Entry> Apply { get; set; } = [];
 
-    /// <summary>Entries to read from the disk. Answer each read with <see cref="EntriesRead"/>.</summary>
+    /// <summary>Entries to read from the disk. Complete each read with <see cref="EntriesRead"/>.</summary>
     public List<LogRead> LogReads { get; } = [];
 
     public List<Accepted> Accepted { get; } = [];
@@ -110,10 +111,12 @@ internal sealed class Effects
     /// <summary>The current configuration, if it changed. The first turn always returns it.</summary>
     public ConfigurationInUse? Configuration { get; set; }
 
-    /// <summary>Followers that need a snapshot. Answer each with <see cref="SnapshotSent"/> or <see cref="SnapshotFailed"/>.</summary>
+    /// <summary>
+    /// Followers that need a snapshot. Report each outcome with <see cref="SnapshotSent"/> or <see cref="SnapshotFailed"/>.
+    /// </summary>
     public List<MemberId> SnapshotRequests { get; } = [];
 
-    /// <summary>A snapshot to store and install; null if there is none. Answer with <see cref="SnapshotInstalled"/>.</summary>
+    /// <summary>A snapshot to store and install; null if there is none. Report completion with <see cref="SnapshotInstalled"/>.</summary>
     public SnapshotMetadata? InstallSnapshot { get; set; }
 
     public void Clear()

@@ -4,7 +4,10 @@ using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.Core.Raft.Turns;
 
-/// <summary>An input to the core. All input types are declared in this file.</summary>
+/// <summary>
+/// An input to <see cref="RaftCore.Step"/>: a timer tick, a peer's message, a client's request, or the completion of I/O that the core has
+/// requested. All input types are declared in this file.
+/// </summary>
 internal abstract record RaftInput;
 
 internal sealed record Tick : RaftInput
@@ -35,16 +38,21 @@ internal sealed record Read(long RequestId) : RaftInput
     public ReadWitness? Witness { get; init; }
 }
 
-/// <summary>The follower that has forwarded a read, and the term that it had after the read began.</summary>
+/// <summary>
+/// The follower that has forwarded a linearizable read, with the term that it had after the read began. This confirms the leader's term
+/// just as a heartbeat reply would.
+/// </summary>
 internal readonly record struct ReadWitness(MemberId Member, ulong Incarnation, long Term);
 
 /// <summary>A <see cref="PersistRequest"/> and all earlier ones are durable.</summary>
 internal sealed record Persisted(long LastIndex, long Generation, long Sequence) : RaftInput;
 
-/// <summary>The answer to a <see cref="LogRead"/>.</summary>
+/// <summary>The result of a <see cref="LogRead"/>.</summary>
 internal sealed record EntriesRead(MemberId Reader, ImmutableArray<Entry> Entries) : RaftInput;
 
-/// <summary>An applied entry must not be sent, for example because it is damaged. Followers get the next snapshot instead.</summary>
+/// <summary>
+/// An applied entry must not be sent, for example because it is corrupt on the disk. Followers get the next snapshot instead.
+/// </summary>
 internal sealed record EntryUnusable(long Index) : RaftInput;
 
 /// <summary>The state machine has applied all entries up to an index.</summary>
@@ -53,7 +61,7 @@ internal sealed record Applied(long Index) : RaftInput;
 /// <summary>The connection to a member was lost. The last messages to it may not have arrived.</summary>
 internal sealed record Unreachable(MemberId Peer) : RaftInput;
 
-/// <summary>An operator wants this node to hand over its leadership (dissertation §3.10).</summary>
+/// <summary>A request to transfer this node's leadership (dissertation §3.10).</summary>
 /// <param name="Successor">The next leader, or none for the voter with the highest priority and the longest log.</param>
 internal sealed record HandOver(MemberId Successor) : RaftInput
 {

@@ -1,6 +1,8 @@
 namespace ActorQuorum.Core.Raft.Turns;
 
-/// <summary>Why a member that answers heartbeats cannot do its job. The numbers are sent between nodes.</summary>
+/// <summary>
+/// The storage fault that a follower reports to the leader in its heartbeat replies. The numeric values are part of the wire format.
+/// </summary>
 internal enum MemberTrouble
 {
     None = 0,
@@ -11,6 +13,6 @@ internal enum MemberTrouble
     /// <summary>The log lacks entries that the member has acknowledged, because its data directory is an older copy.</summary>
     LostEntries = 2,
 
-    /// <summary>The leader knows a data directory of this member with a higher incarnation, and ignores this one.</summary>
+    /// <summary>The leader knows a newer data directory (a higher incarnation) of this member, and ignores this one.</summary>
     Superseded = 3,
 }

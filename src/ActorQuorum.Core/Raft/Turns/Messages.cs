@@ -24,20 +24,27 @@ internal sealed record RequestVote(
     long LastLogIndex, long LastLogTerm, bool IsPreVote, bool IsTransfer)
     : RaftMessage(Group, From, To, Term, Incarnation)
 {
-    /// <summary>The receiver's last restart as the sender saw it (<see cref="RaftOptions.RestartId"/>), or zero.</summary>
+    /// <summary>
+    /// The receiver's last restart as the sender observed it (<see cref="RaftOptions.RestartId"/>), or zero. A match proves to the receiver
+    /// that its copied data directory is complete.
+    /// </summary>
     public ulong RestartId { get; init; }
 }
 
-/// <summary>Answers <see cref="RequestVote"/>. <paramref name="RequestTerm"/> echoes the term of the request.</summary>
+/// <summary>The reply to <see cref="RequestVote"/>. <paramref name="RequestTerm"/> echoes the term of the request.</summary>
 internal sealed record RequestVoteReply(
     int Group, MemberId From, MemberId To, long Term, ulong Incarnation,
     long RequestTerm, bool IsGranted, bool IsPreVote)
     : RaftMessage(Group, From, To, Term, Incarnation)
 {
-    /// <summary>Whether the sender runs on a copy (<see cref="RaftCore.IsCopy"/>) that no operator has confirmed.</summary>
+    /// <summary>
+    /// Whether the sender runs on a copied data directory (<see cref="RaftCore.IsCopy"/>) that no operator has confirmed.
+    /// </summary>
     public bool IsCopy { get; init; }
 
-    /// <summary>Whether the sender runs on a copy that an operator has confirmed. Earlier releases take it for an original.</summary>
+    /// <summary>
+    /// Whether the sender runs on a copied data directory that an operator has confirmed. Earlier releases treat it as an original.
+    /// </summary>
     public bool IsConfirmedCopy { get; init; }
 }
 
@@ -50,11 +57,13 @@ internal sealed record AppendEntries(
     /// <summary>The follower's session (<see cref="ClusterMember.Session"/>), echoed in the reply.</summary>
     public long Session { get; init; }
 
-    /// <summary>A hash of the founding members in the leader's log (<see cref="HardState.ComputeFingerprint"/>); zero if unknown.</summary>
+    /// <summary>
+    /// A hash of the initial members of the leader's cluster (<see cref="HardState.ComputeFingerprint"/>); zero if unknown.
+    /// </summary>
     public ulong Founding { get; init; }
 }
 
-/// <summary>Answers <see cref="AppendEntries"/>.</summary>
+/// <summary>The reply to <see cref="AppendEntries"/>.</summary>
 /// <remarks>
 /// On success, <paramref name="MatchIndex"/> is the last index that matches the leader's log and is durable. On failure, it is the
 /// rejected previous index, and the hint identifies the follower's last entry that may still match.
@@ -81,7 +90,9 @@ internal sealed record Heartbeat(
     /// <summary>The follower's session (<see cref="ClusterMember.Session"/>), echoed in the reply.</summary>
     public long Session { get; init; }
 
-    /// <summary>A hash of the founding members in the leader's log (<see cref="HardState.ComputeFingerprint"/>); zero if unknown.</summary>
+    /// <summary>
+    /// A hash of the initial members of the leader's cluster (<see cref="HardState.ComputeFingerprint"/>); zero if unknown.
+    /// </summary>
     public ulong Founding { get; init; }
 
     /// <summary>The term of the entry at the commit index; zero if unknown.</summary>
@@ -93,7 +104,7 @@ internal sealed record Heartbeat(
     /// <summary>The leader's own priority.</summary>
     public int Priority { get; init; } = Candidacy.DefaultPriority;
 
-    /// <summary>How far the leader's state machine is, or null. The core neither sets nor reads it.</summary>
+    /// <summary>The applied index and revision of the leader's state machine, or null. The core neither sets nor reads it.</summary>
     public RevisionMark? Applied { get; init; }
 }
 
@@ -104,7 +115,7 @@ internal sealed record RevisionMark(long Index, long Revision)
     public long Term { get; init; }
 }
 
-/// <summary>Answers <see cref="Heartbeat"/>. It contains no log index, because it never waits for the disk.</summary>
+/// <summary>The reply to <see cref="Heartbeat"/>. It contains no log index, because it never waits for the disk.</summary>
 internal sealed record HeartbeatReply(
     int Group, MemberId From, MemberId To, long Term, ulong Incarnation, long Round, bool CanVote)
     : RaftMessage(Group, From, To, Term, Incarnation)
@@ -113,7 +124,10 @@ internal sealed record HeartbeatReply(
 
     public MemberTrouble Trouble { get; init; }
 
-    /// <summary>Null if both members have the default priority and the follower is not slow, or if its release has none.</summary>
+    /// <summary>
+    /// The follower's suitability as the next leader. Null if both members have the default priority and the follower's disk is not slow,
+    /// or if the follower's release does not support priorities.
+    /// </summary>
     public Candidacy? Candidacy { get; init; }
 }
 
@@ -121,13 +135,13 @@ internal sealed record HeartbeatReply(
 internal sealed record TimeoutNow(int Group, MemberId From, MemberId To, long Term, ulong Incarnation)
     : RaftMessage(Group, From, To, Term, Incarnation);
 
-/// <summary>A node's progress in founding its cluster.</summary>
+/// <summary>A node's progress in bootstrapping its cluster.</summary>
 internal enum FoundingPhase
 {
-    /// <summary>The node has not heard from all founding members yet.</summary>
+    /// <summary>The node has not heard from all initial members yet.</summary>
     Gathering = 0,
 
-    /// <summary>The node has stored the complete list of founding members.</summary>
+    /// <summary>The node has stored the complete list of initial members.</summary>
     Prepared = 1,
 
     /// <summary>The node can vote and counts for quorums.</summary>
@@ -135,8 +149,8 @@ internal enum FoundingPhase
 }
 
 /// <summary>
-/// Announces a node's <see cref="Voter.Incarnation"/>. It is resent until the node is allowed to vote (docs/internals/protocols.md,
-/// "Identity"). <paramref name="View"/> lists the founding members that the sender has stored.
+/// Announces the ID of a node's data directory (<see cref="Voter.Incarnation"/>), which the cluster must record before the node may vote.
+/// It is resent until then. <paramref name="View"/> lists the initial members that the sender has stored.
 /// </summary>
 internal sealed record Introduction(
     int Group, MemberId From, MemberId To, long Term, ulong Incarnation, FoundingPhase Phase, ImmutableArray<Voter> View)

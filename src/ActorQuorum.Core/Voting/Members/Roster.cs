@@ -22,8 +22,9 @@ internal sealed record RosterEntry(VotingMember Member, long Since)
 }
 
 /// <summary>
-/// The members of a formation (<see cref="FormationId"/>) that count toward a majority, whether live or lost. Only an acting master
-/// changes the roster. Changes use joint consensus (Raft §6): a decision needs a majority of both the old and the new members.
+/// The member list in the broadcast election: the nodes of a formation (a group that elects one master) that count toward a majority,
+/// whether live or lost. Only an acting master changes the roster. Changes use joint consensus (Raft §6): a decision needs a majority of
+/// both the old and the new members.
 /// </summary>
 /// <param name="Stamp">The version of the roster.</param>
 /// <param name="Members">The members, in ascending order of their ids.</param>

@@ -2,9 +2,12 @@ using System.Globalization;
 
 namespace ActorQuorum.Core.Voting.Members;
 
-/// <summary>Identifies a formation: the nodes that elected a master together, plus any that joined later.</summary>
-/// <param name="FoundedMs">When the formation was founded, in Unix milliseconds by the founder's clock.</param>
-/// <param name="Salt">A random number from the founder, which makes the id unique.</param>
+/// <summary>
+/// Identifies a formation in the broadcast election: the nodes that elected a master together, plus any that joined later. When two
+/// formations meet, the older one absorbs the younger.
+/// </summary>
+/// <param name="FoundedMs">When the formation was created, in Unix milliseconds by the clock of the node that created it.</param>
+/// <param name="Salt">A random number that makes the ID unique.</param>
 internal readonly record struct FormationId(long FoundedMs, ulong Salt) : IComparable<FormationId>
 {
     public static FormationId None => default;

@@ -1,8 +1,8 @@
 namespace ActorQuorum.Core.Voting.Members;
 
 /// <summary>
-/// One incarnation of a node. A restarted node keeps its name but gets a new start time and <see cref="Id"/>, so other nodes do not
-/// expect it to honor promises made before the restart.
+/// One incarnation (process lifetime) of a node in the broadcast election. A restarted node keeps its name but gets a new start time and
+/// <see cref="Id"/>, so other nodes do not expect it to honor promises made before the restart.
 /// </summary>
 /// <param name="Id">The id of this incarnation (<see cref="ComputeId"/>).</param>
 /// <param name="Name">The name of the node, with at most <see cref="VotingOptions.MaxNameLength"/> characters.</param>
