@@ -3,10 +3,13 @@ using Medallion.Threading;
 
 namespace ActorQuorum.DistributedLock;
 
-/// <summary>Gives one way to take a lock the four forms that DistributedLock's interfaces have for each.</summary>
+/// <summary>
+/// Adapts one acquire function to the four methods that each interface of the DistributedLock library has: <c>Acquire</c> and
+/// <c>TryAcquire</c>, both synchronous and asynchronous. The lock, semaphore and reader-writer lock adapters share it.
+/// </summary>
 /// <param name="description">Names the lock in an error, such as <c>The semaphore exports</c>.</param>
 /// <param name="isStrict">See <see cref="QuorumDistributedLockProvider.IsStrict"/>.</param>
-/// <param name="tryAcquire">Waits for a limited time.</param>
+/// <param name="tryAcquire">Acquires the lock, or returns null after the given timeout.</param>
 internal sealed class Acquisition(string description, bool isStrict, Func<TimeSpan, CancellationToken, Task<QuorumLock?>> tryAcquire)
 {
     public Task<QuorumDistributedLockHandle?> TryTakeAsync(TimeSpan timeout, CancellationToken cancellationToken)
@@ -33,7 +36,7 @@ internal sealed class Acquisition(string description, bool isStrict, Func<TimeSp
     private static async ValueTask<IDistributedSynchronizationHandle?> AsInterfaceAsync(Task<QuorumDistributedLockHandle?> taking) =>
         await taking.ConfigureAwait(false);
 
-    /// <summary>DistributedLock throws before it returns a task.</summary>
+    /// <summary>Validates the timeout in strict mode. It throws synchronously, as DistributedLock's own providers do.</summary>
     private void Check(TimeSpan timeout)
     {
         if (!isStrict || timeout == Timeout.InfiniteTimeSpan || timeout.TotalMilliseconds is >= 0 and <= int.MaxValue) return;

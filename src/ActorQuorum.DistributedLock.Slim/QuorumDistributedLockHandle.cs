@@ -8,7 +8,9 @@ public sealed class QuorumDistributedLockHandle : IDistributedSynchronizationHan
 {
     private readonly QuorumLock _heldLock;
 
-    /// <summary>Null unless the provider is strict.</summary>
+    /// <summary>
+    /// Releases the lock if this handle is garbage-collected. Null unless <see cref="QuorumDistributedLockProvider.IsStrict"/> is set.
+    /// </summary>
     private readonly Abandonment? _abandonment;
     private volatile bool _isDisposed;
 
@@ -39,7 +41,7 @@ public sealed class QuorumDistributedLockHandle : IDistributedSynchronizationHan
         return _heldLock.DisposeAsync();
     }
 
-    /// <summary>Releases the lock when the handle is collected. A second release does nothing.</summary>
+    /// <summary>A finalizer that releases the lock of an abandoned handle. Releasing a lock twice is harmless.</summary>
     private sealed class Abandonment(QuorumLock heldLock)
     {
         ~Abandonment() => _ = Task.Run(() => heldLock.DisposeAsync().AsTask());

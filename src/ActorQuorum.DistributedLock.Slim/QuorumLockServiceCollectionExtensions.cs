@@ -28,8 +28,11 @@ public static class QuorumLockServiceCollectionExtensions
         return services;
     }
 
-    /// <summary>Like <see cref="AddQuorumLocks"/>, with providers that are <see cref="QuorumDistributedLockProvider.IsStrict"/>.</summary>
     /// <inheritdoc cref="AddQuorumLocks"/>
+    /// <summary>
+    /// Adds the same services as <see cref="AddQuorumLocks"/>, but sets <see cref="QuorumDistributedLockProvider.IsStrict"/> on the
+    /// providers.
+    /// </summary>
     public static IServiceCollection AddStrictQuorumLocks(
         this IServiceCollection services, Func<IServiceProvider, QuorumStore>? store = null, QuorumLockOptions? options = null)
     {

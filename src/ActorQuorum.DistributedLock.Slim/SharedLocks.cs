@@ -3,6 +3,10 @@ using Medallion.Threading;
 
 namespace ActorQuorum.DistributedLock;
 
+/// <summary>
+/// Implements the DistributedLock library's semaphore interface with a semaphore of <see cref="QuorumLocks"/>.
+/// <see cref="QuorumDistributedLockProvider"/> creates it.
+/// </summary>
 internal sealed class QuorumSemaphore(QuorumLocks locks, string name, int maxCount, bool isStrict) : IDistributedSemaphore
 {
     private readonly Acquisition _place = new(
@@ -25,7 +29,10 @@ internal sealed class QuorumSemaphore(QuorumLocks locks, string name, int maxCou
         _place.TryAcquireAsync(timeout, cancellationToken);
 }
 
-/// <summary>Its write lock is the plain lock of the same name.</summary>
+/// <summary>
+/// Implements the DistributedLock library's reader-writer lock interface with <see cref="QuorumLocks"/>. The write lock is the exclusive
+/// lock of the same name, so a holder of that exclusive lock also blocks readers.
+/// </summary>
 internal sealed class QuorumReaderWriterLock(QuorumLocks locks, string name, bool isStrict) : IDistributedReaderWriterLock
 {
     private readonly Acquisition _read =
