@@ -7,14 +7,15 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.GenericHost;
 
 /// <summary>
-/// .NET logs each failed health check as an error, but the leader check fails on every healthy follower. A log filter would hide the
-/// failures of all checks, so the health service gets a logger that lowers only these entries to the debug level.
+/// Keeps the leader health check from filling a follower's log with errors. .NET logs each failed health check as an error, but the leader
+/// check fails on every healthy follower. A log filter would hide the failures of all checks, so this class gives .NET's health check
+/// service a logger that lowers only the follower entries to the debug level.
 /// </summary>
 internal static class FollowerProbeLogger
 {
     public static void AddTo(IServiceCollection services)
     {
-        // In a native program, the entries keep their level.
+        // Native AOT cannot construct the generic logger type at run time, so the entries keep their level there.
         if (!RuntimeFeature.IsDynamicCodeSupported) return;
         var registered = new ServiceCollection().AddHealthChecks().Services.First(added => added.ServiceType == typeof(HealthCheckService));
         if (registered.ImplementationType is not { } service) return;

@@ -5,8 +5,9 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace ActorQuorum.GenericHost;
 
 /// <summary>
-/// Passes while the host's node or client can read from a quorum. It is degraded while live settings are rejected, or while the client's
-/// endpoints lead to another cluster than the one that it uses.
+/// The readiness health check of a host. It is healthy while the host's embedded node or client can perform a linearizable read. It is
+/// degraded while the configuration that is stored in the cluster is invalid, or while the client's endpoints point to a different cluster
+/// than the one it first connected to.
 /// </summary>
 internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider services) : IHealthCheck
 {
@@ -21,7 +22,7 @@ internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider servi
         if (refused.Problem is { } problem) return HealthCheckResult.Degraded($"{problem} See the log.");
         if (refused.Options.IsEmpty) return result;
 
-        // The reasons can quote a value, so only the log has them.
+        // A validation message can quote a secret value, so the messages appear only in the log.
         var names = string.Join(", ", refused.Options.Keys.Select(options => options.Type.Name).Distinct());
         return HealthCheckResult.Degraded($"The settings for {names} are invalid, so the last valid ones stay in use. See the log.");
     }
@@ -50,16 +51,22 @@ internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider servi
         }
         catch (QuorumException error) when (error.IsKeyDenied)
         {
-            // The user needs no permission for that key, but must exist. Every user may ask the leader about a lease.
+            // The check must not require permission to read that key. A lease lookup also reaches the leader, and any authenticated user
+            // may make it.
             await store.Leases.GetAsync(id: 0, cancellationToken).ConfigureAwait(false);
         }
     }
 }
 
-/// <summary>Passes while the host's node is the leader. Without a node, it passes while the host runs a leader service.</summary>
+/// <summary>
+/// The leader health check of a host. With an embedded node, it is healthy while that node is the Raft leader. Otherwise, it is healthy
+/// while the host holds the lock of a service that was added with <c>AddLeaderHostedService</c>.
+/// </summary>
 internal sealed class HostLeaderCheck(HostedQuorum quorum, IServiceProvider services) : IHealthCheck
 {
-    /// <summary>How the description of a follower begins.</summary>
+    /// <summary>
+    /// The start of a follower's health description, by which <see cref="FollowerProbeLogger"/> recognizes the log entry.
+    /// </summary>
     public const string FollowerPrefix = "The leader is ";
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)

@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.GenericHost;
 
-/// <summary>Connects <see cref="QuorumLocks"/> to a host's dependency injection and log.</summary>
+/// <summary>
+/// Registers <see cref="QuorumLocks"/> in a host's service collection, and sends warnings about lost locks to the host's logger.
+/// </summary>
 internal static class HostedLocks
 {
     private static readonly ServiceDescriptor s_default = ServiceDescriptor.Singleton(
@@ -18,14 +20,20 @@ internal static class HostedLocks
         services.TryAdd(s_default);
     }
 
-    /// <summary>Replaces the default registration, but not one that the application has made.</summary>
+    /// <summary>
+    /// Registers locks with a custom store and options. This replaces the registration of <see cref="AddDefault"/>, but not one that the
+    /// application has made itself.
+    /// </summary>
     public static void Add(IServiceCollection services, Func<IServiceProvider, QuorumStore> store, QuorumLockOptions? options)
     {
         services.Remove(s_default);
         services.TryAddSingleton(provider => new QuorumLocks(LogLosses(store(provider), provider), options));
     }
 
-    /// <summary>The logger is resolved only after a loss, because a logger provider can itself depend on the store.</summary>
+    /// <summary>
+    /// Makes <paramref name="store"/> log lost locks through the host's logger, and returns the store. The logger is resolved only when a
+    /// lock is lost, because a logger provider can itself depend on the store.
+    /// </summary>
     public static QuorumStore LogLosses(QuorumStore store, IServiceProvider services)
     {
         var fallback = store.LogLostLock;

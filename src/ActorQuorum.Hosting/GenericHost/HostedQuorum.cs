@@ -8,7 +8,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.GenericHost;
 
-/// <summary>A node in the same process. This package uses it without depending on the node's package.</summary>
+/// <summary>
+/// A cluster node that runs in the application's process. The interface lets this package use the node without referencing the node's
+/// package.
+/// </summary>
 internal interface IEmbeddedNode : IQuorumNode
 {
     IHealthCheck ReadyCheck { get; }
@@ -18,13 +21,19 @@ internal interface IEmbeddedNode : IQuorumNode
     Task WhileLeadingAsync(Func<LeaderTerm, CancellationToken, Task> work, TimeSpan maxStall, CancellationToken cancellationToken);
 }
 
-/// <summary>Marks the hosted service that stops the node.</summary>
+/// <summary>Marks the hosted service that stops the embedded node, so that leader services can stop before it.</summary>
 internal interface INodeService;
 
-/// <summary>Finds the node or the client of a host. If it has both, the node is used.</summary>
+/// <summary>
+/// Resolves the host's connection to the cluster, which is an embedded node or a <see cref="QuorumClient"/>, for health checks, locks,
+/// leader services and configuration. If the host has both, the node is used.
+/// </summary>
 internal sealed class HostedQuorum(IServiceCollection registrations, IServiceProvider services)
 {
-    /// <summary>A program can also have added a node that it has started itself.</summary>
+    /// <summary>
+    /// The embedded node, or null. It is searched for among all registrations, because an application can register a node that it has
+    /// started itself.
+    /// </summary>
     public IEmbeddedNode? Node =>
         registrations.LastOrDefault(service => service.ServiceType.IsAssignableTo(typeof(IEmbeddedNode))) is { } node
             ? (IEmbeddedNode?)services.GetService(node.ServiceType)
@@ -32,29 +41,40 @@ internal sealed class HostedQuorum(IServiceCollection registrations, IServicePro
 
     public static void AddTo(IServiceCollection services) => services.TryAddSingleton(provider => new HostedQuorum(services, provider));
 
-    /// <param name="user">The call that needs the client, for the error.</param>
+    /// <summary>Returns the host's client, or throws an exception that explains how to add one.</summary>
+    /// <param name="user">The name of the feature that needs the client, for the error message.</param>
     public QuorumClient GetClient(string user) => services.GetService<QuorumClient>() ?? throw new InvalidOperationException(
         $"{user} needs a client or a node. Add builder.AddQuorumClient(\"quorum\") or services.AddActorQuorum(...).");
 
     /// <inheritdoc cref="GetClient"/>
+    /// <summary>Returns the store of the embedded node, or else of the client.</summary>
+    /// <param name="user">The name of the feature that needs the store, for the error message.</param>
     public QuorumStore GetStore(string user) => HostedLocks.LogLosses(
         (services.GetService<IQuorumNode>() ?? Node) is { } node ? new(node) : GetClient(user).Store, services);
 }
 
-/// <summary>The settings of a host's client, for those who need one before the host is built.</summary>
+/// <summary>
+/// Records the options passed to <c>AddQuorumClient</c>, so that the configuration provider can connect before the host is built.
+/// </summary>
 internal sealed class AddedClient(QuorumClientOptions options)
 {
     public QuorumClientOptions Options => options;
 
-    /// <summary>Reads the connection from a configuration, or returns null if that has no valid one.</summary>
+    /// <summary>
+    /// Reads the client options from a given configuration. The function returns null if that configuration has no valid connection
+    /// settings.
+    /// </summary>
     public Func<IConfiguration, QuorumClientOptions?>? ReadFrom { get; init; }
 
-    /// <summary>The settings of a built host. A source that was added later can have replaced the connection.</summary>
+    /// <summary>
+    /// The options for the built host. They differ from <see cref="Options"/> if a configuration source that was added later overrides the
+    /// connection.
+    /// </summary>
     public QuorumClientOptions Final => field ??= Options.ReadAgain?.Invoke() is { } now && Differ(Options, now)
         ? now with { ReadAgain = Options.ReadAgain, Home = new() }
         : Options;
 
-    /// <summary>Logs when the endpoints begin or cease to lead to another cluster than the one that the host uses.</summary>
+    /// <summary>Logs when the configured endpoints start or stop pointing to a different cluster than the one that the host uses.</summary>
     public void AttachLogger(IServiceProvider services)
     {
         // The logger is resolved late, because a logging provider can depend on the client.
@@ -66,7 +86,9 @@ internal sealed class AddedClient(QuorumClientOptions options)
         };
     }
 
-    /// <summary>The text of the settings has all but the password.</summary>
+    /// <summary>
+    /// Compares two sets of options by their <c>ToString</c> text, which includes everything except the password, and by their passwords.
+    /// </summary>
     public static bool Differ(QuorumClientOptions one, QuorumClientOptions other) =>
         $"{one}" != $"{other}" || one.Password != other.Password;
 

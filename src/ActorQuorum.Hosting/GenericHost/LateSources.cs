@@ -7,16 +7,24 @@ using Microsoft.Extensions.Hosting;
 namespace ActorQuorum.Hosting.GenericHost;
 
 /// <summary>
-/// Asks the tool that has started the program which sources it will add to the configuration. Such a tool changes each builder that is
-/// announced to it. WebApplicationFactory can give another connection in this way, and <c>dotnet ef</c> adds nothing.
+/// Predicts the configuration of the built host, including the sources that a tool such as WebApplicationFactory adds only during
+/// <c>Build</c>. The configuration provider uses it when its first connection fails, because such a source can override the connection
+/// string.
 /// </summary>
+/// <remarks>
+/// These tools listen for the <c>HostBuilding</c> diagnostic event and configure the <see cref="IHostBuilder"/> that it carries. This class
+/// is a fake builder: it raises that event with itself as the payload, and records the configuration callbacks that it receives. <c>dotnet
+/// ef</c> listens too, but adds no sources.
+/// </remarks>
 internal sealed class LateSources : IHostBuilder
 {
     private readonly List<Action<HostBuilderContext, IConfigurationBuilder>> _additions = [];
 
     public IDictionary<object, object> Properties { get; } = new Dictionary<object, object>();
 
-    /// <summary>Reads from the configuration as the built host will have it.</summary>
+    /// <summary>
+    /// Calls <paramref name="read"/> with the builder's current configuration plus the sources that the listeners would add.
+    /// </summary>
     [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = "The listeners use the payload only as an IHostBuilder.")]
     public static T Read<T>(IHostApplicationBuilder builder, Func<IConfiguration, T> read)
     {

@@ -1,6 +1,9 @@
 namespace ActorQuorum.GenericHost;
 
-/// <summary>Holds the term for the services of one scope.</summary>
+/// <summary>
+/// A scoped service that holds the current <see cref="LeaderTerm"/>, so that a leader service and its scoped dependencies can inject the
+/// term. <see cref="LeaderService{T}"/> sets it for each run.
+/// </summary>
 internal sealed class LeaderScope
 {
     private LeaderTerm? _term;

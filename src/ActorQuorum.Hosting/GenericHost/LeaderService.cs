@@ -7,9 +7,13 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.GenericHost;
 
 /// <summary>
-/// Runs a hosted service while this node is the leader, or this replica holds a lock. Each run gets a new scope and a new instance. A
-/// failed service is restarted with exponential backoff.
+/// Implements <c>AddLeaderHostedService</c>: runs the hosted service <typeparamref name="T"/> only while the embedded node is the Raft
+/// leader, or while this replica of the application holds a distributed lock.
 /// </summary>
+/// <remarks>
+/// Each run gets a new scope and a new instance. A failed service is restarted with exponential backoff. From the third consecutive failure
+/// on, a replica that leads through a lock steps aside: it releases the lock so that another replica can try.
+/// </remarks>
 internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleService
     where T : class, IHostedService
 {
@@ -17,7 +21,7 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The pause after the third failure in a row.</summary>
+    /// <summary>The backoff delay from which a replica releases the lock. The third consecutive failure reaches it.</summary>
     private static readonly TimeSpan s_stepAsideFrom = TimeSpan.FromSeconds(4);
 
     private readonly IServiceProvider _services;
@@ -27,7 +31,9 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
     private readonly string _self;
     private readonly bool _canStepAside;
 
-    /// <summary>A term that follows a step aside continues the backoff.</summary>
+    /// <summary>
+    /// The initial backoff delay of the next term. After this replica has stepped aside, the backoff continues instead of starting again.
+    /// </summary>
     private TimeSpan _firstPauseOfTerm = s_firstPause;
 
     public LeaderService(IServiceProvider services, string? lockName, QuorumLockOptions? options)

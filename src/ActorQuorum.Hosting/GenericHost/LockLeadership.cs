@@ -6,20 +6,23 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.GenericHost;
 
-/// <summary>The locks of the leader services that this host runs.</summary>
+/// <summary>The set of locks under which this host currently runs leader services. The leader health check reads it.</summary>
 internal sealed class HeldLeaderships : ConcurrentDictionary<QuorumLock, bool>
 {
     public bool HasAny => Keys.Any(held => held.IsHeld);
 }
 
-/// <summary>Thrown by work that keeps failing, so that another replica can try.</summary>
-/// <param name="pause">How long this replica waits before it asks for the lock again.</param>
+/// <summary>Thrown by a leader service that keeps failing, to release its lock so that another replica can try.</summary>
+/// <param name="pause">How long this replica waits before it tries to acquire the lock again.</param>
 internal sealed class StepAsideException(TimeSpan pause) : Exception
 {
     public TimeSpan Pause => pause;
 }
 
-/// <summary>Runs work on the one replica that holds a lock, once for each time that it gets the lock.</summary>
+/// <summary>
+/// Elects a leader among an application's replicas with a distributed lock, for <see cref="LeaderService{T}"/>. Each time this replica
+/// acquires the lock, it runs the work once, with the lock's fencing token as the term, and cancels the work if the lock is lost.
+/// </summary>
 internal sealed class LockLeadership(
     QuorumStore store, string name, QuorumLockOptions? options, HeldLeaderships leaderships, TimeProvider time, ILogger log)
 {
@@ -36,7 +39,9 @@ internal sealed class LockLeadership(
         }
     }
 
-    /// <summary>Does not wait through an outage. The lease then expires by itself.</summary>
+    /// <summary>
+    /// Releases a lock or its lease, but waits only for a limited time. If the cluster is unavailable, the lease expires by itself.
+    /// </summary>
     private async Task LeaveAsync(IAsyncDisposable held) =>
         await held.DisposeAsync().AsTask().WaitAsync(store.Leases.LeaveTimeout, Scheduler.Time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -69,13 +74,16 @@ internal sealed class LockLeadership(
         }
     }
 
-    /// <summary>Returns the pause before the next request for the lock.</summary>
+    /// <summary>
+    /// Runs the work and keeps the lock until it is lost, the host stops, or the work steps aside. Returns the delay before the next
+    /// attempt to acquire the lock.
+    /// </summary>
     private async Task<TimeSpan> LeadAsync(QuorumLock held, Func<LeaderTerm, CancellationToken, Task> work, CancellationToken stop)
     {
         using var leading = CancellationTokenSource.CreateLinkedTokenSource(held.Lost, stop);
         leaderships[held] = true;
 
-        // The work reports its own errors. If it completes, no other replica may repeat it while this one leads.
+        // The work logs its own errors. The lock is kept after the work completes, so that no other replica runs the work again.
         var working = work(new(held.FencingToken), leading.Token);
         await working.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var stepAside = working.Exception?.InnerException as StepAsideException;

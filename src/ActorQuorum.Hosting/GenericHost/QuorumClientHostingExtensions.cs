@@ -69,7 +69,7 @@ public static class QuorumClientHostingExtensions
         if (AddedClient.Find(services) is not null)
             throw new InvalidOperationException("AddQuorumClient was already called. For another cluster, create a QuorumClient yourself.");
 
-        // This reports a wrong address or certificate at once.
+        // Create a throwaway client, so that an invalid address or certificate fails at registration instead of at first use.
         new QuorumClient(options).Dispose();
         var added = new AddedClient(options with { Home = new() })
         {
@@ -98,7 +98,10 @@ public static class QuorumClientHostingExtensions
             setting.Value is [_, ..] value ? value : string.Join(',', setting.GetChildren().Select(item => item.Value));
     }
 
-    /// <summary>Reads the settings now, and again later, so that the endpoints and the password can change.</summary>
+    /// <summary>
+    /// Reads the options, and attaches a callback with which the client reads them again, so that the endpoints and the password can change
+    /// at run time.
+    /// </summary>
     private static QuorumClientOptions Follow(Func<QuorumClientOptions> read) => read() with { ReadAgain = () => TryRead(read) };
 
     private static QuorumClientOptions? TryRead(Func<QuorumClientOptions> read)

@@ -5,20 +5,24 @@ using Microsoft.Extensions.Configuration;
 
 namespace ActorQuorum.GenericHost;
 
-/// <summary>
-/// Tells a program under test the address of the test's node. The program needs it before it builds its host, and can have
-/// dropped the host's settings by then. So the address also flows with the execution context that starts the program.
-/// </summary>
+/// <summary>Redirects the client of an application under test to the test's in-memory node or simulated cluster.</summary>
+/// <remarks>
+/// The node's address is passed both as a configuration setting and through an <see cref="AsyncLocal{T}"/>, because the application needs
+/// the address before it builds its host, and may have cleared the host's configuration sources by then.
+/// </remarks>
 internal static class TestQuorum
 {
     public const string Setting = "InMemoryQuorumAddress";
 
-    /// <summary>Tests run on busy machines.</summary>
+    /// <summary>Generous, because tests run on busy machines.</summary>
     private static readonly TimeSpan s_requestTimeout = TimeSpan.FromMinutes(1);
 
     private static readonly AsyncLocal<StrongBox<string?>> s_address = new();
 
-    /// <summary>Replaces the cluster of the program that this context starts, until the returned action is called.</summary>
+    /// <summary>
+    /// Redirects applications that start in the current execution context to <paramref name="address"/>, until the returned action is
+    /// called.
+    /// </summary>
     public static Action Announce(string address)
     {
         var announced = s_address.Value = new(address);
@@ -27,8 +31,11 @@ internal static class TestQuorum
 
     public static QuorumClientOptions CreateClient(string address) => new() { Endpoints = [address], RequestTimeout = s_requestTimeout };
 
-    /// <summary>Returns the settings of a host's client: those of a test's in-memory node, or else the application's own.</summary>
-    /// <remarks>The simulator replaces the addresses later, so a simulated host also starts without a usable connection string.</remarks>
+    /// <summary>
+    /// Returns the client options for a test's in-memory node if there is one, and otherwise the application's own options from
+    /// <paramref name="read"/>.
+    /// </summary>
+    /// <remarks>The simulator replaces the endpoints later, so a simulated host starts even without a valid connection string.</remarks>
     public static QuorumClientOptions Choose(Func<QuorumClientOptions> read, IConfiguration? configuration = null)
     {
         if (SchedulingContext.Ambient is not { } simulator || simulator is not IClientNetwork) return FindClient(configuration) ?? read();

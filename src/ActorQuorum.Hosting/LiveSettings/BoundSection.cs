@@ -3,12 +3,17 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace ActorQuorum.Hosting.LiveSettings;
 
-/// <summary>Finds the section of the options that this thread is creating. It is the first one whose children are listed.</summary>
+/// <summary>
+/// Detects which configuration section the current thread is binding options to, so that <see cref="QuorumConfigurationProvider"/> can
+/// reject a section of the wrong shape. The options API does not expose the section, but binding begins by listing its child keys, so the
+/// first path that is listed during <see cref="Bind"/> is taken to be that section.
+/// </summary>
 internal static class BoundSection
 {
     [ThreadStatic]
     private static (Type? Options, string? Path) t_current;
 
+    /// <summary>Whether the options type that is being bound is itself a collection.</summary>
     public static bool IsCollection => typeof(IEnumerable).IsAssignableFrom(t_current.Options);
 
     public static T Bind<T>(Func<T> create)
@@ -25,6 +30,10 @@ internal static class BoundSection
         }
     }
 
+    /// <summary>
+    /// Whether <paramref name="listedPath"/> is the section that is being bound. The first call during a binding records its path as that
+    /// section.
+    /// </summary>
     public static bool Is([NotNullWhen(true)] string? listedPath) =>
         t_current.Options is not null && (t_current.Path ??= listedPath ?? "") == listedPath;
 }

@@ -5,16 +5,22 @@ using Microsoft.Extensions.Configuration;
 
 namespace ActorQuorum.Hosting.LiveSettings;
 
-/// <summary>Compares bound options with their settings. The binder swallows each error within an item, and leaves that item out.</summary>
+/// <summary>
+/// Detects collection items that the configuration binder has silently dropped, for <c>KeepLastValid</c>. The binder swallows any error
+/// within an item and omits that item, so this class walks the bound options and compares each collection with its configuration section.
+/// </summary>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = OptionsShape.Trimmed)]
 [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = OptionsShape.Trimmed)]
 internal sealed class DroppedItems(OptionsShape stored, IConfiguration merged)
 {
-    /// <summary>Returns the name of a collection that lacks an item, or null. Call this only if the settings have no misfit.</summary>
-    /// <param name="name">The section.</param>
-    /// <param name="type">Its declared type.</param>
-    /// <param name="bound">Its value.</param>
-    /// <param name="unbound">Its default value, if that is known.</param>
+    /// <summary>
+    /// Returns the path of a collection that is missing an item, or null. Call this only after <see cref="OptionsShape.FindMisfit"/> has
+    /// found nothing.
+    /// </summary>
+    /// <param name="name">The path of the section.</param>
+    /// <param name="type">The declared type of the value that is bound to the section.</param>
+    /// <param name="bound">The value after binding.</param>
+    /// <param name="unbound">The default value before binding, if it is known.</param>
     public string? Find(string name, Type type, object? bound, object? unbound)
     {
         if (!stored.HasStoredChildren(name) || type == typeof(string) || type.IsAssignableTo(typeof(IConfiguration))) return null;
@@ -28,7 +34,10 @@ internal sealed class DroppedItems(OptionsShape stored, IConfiguration merged)
 
     private static List<object> ToList(object? items) => [.. (items as IEnumerable)?.OfType<object>() ?? []];
 
-    /// <summary>Such objects are compared by their texts, because equal lists within them would not count as equal.</summary>
+    /// <summary>
+    /// Whether the item overrides <c>ToString</c>, as records do. Records are compared by that text, because record equality compares
+    /// nested lists by reference.
+    /// </summary>
     private static bool IsRecord(object item) => $"{item}" != $"{item.GetType()}";
 
     private static bool HasContent(IConfigurationSection item) => !string.IsNullOrEmpty(item.Value) || item.GetChildren().Any();
@@ -60,10 +69,10 @@ internal sealed class DroppedItems(OptionsShape stored, IConfiguration merged)
 
     private string? FindInList(string name, List<IConfigurationSection> children, Type item, List<object> items, List<object> defaults)
     {
-        // Plain values were checked one by one, and a set can merge them.
+        // Scalar items were already validated individually, and a set may legitimately merge duplicates.
         if (!children.Exists(child => child.GetChildren().Any())) return null;
 
-        // The binder adds to a default list, unless the program has cleared that.
+        // The binder appends to a list's default items unless the application has cleared them, so those items do not count.
         var defaultCount = items.Zip(defaults).TakeWhile(pair => $"{pair.First}" == $"{pair.Second}" && IsRecord(pair.First)).Count();
         var filled = children.FindAll(HasContent);
         if (items.Count - defaultCount < filled.Count) return name;

@@ -7,7 +7,10 @@ using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.LiveSettings;
 
-/// <summary>Returns the previous options of a name if the current settings cannot be bound, or fail their validation.</summary>
+/// <summary>
+/// The options factory that <c>KeepLastValid</c> registers. When changed settings cannot be bound or fail validation, it returns the last
+/// valid options of the same name, logs the error, and reports it to the readiness health check.
+/// </summary>
 internal sealed class LastValidOptionsFactory<
     [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] T>(
     IEnumerable<IConfigureOptions<T>> setups, IEnumerable<IPostConfigureOptions<T>> finishers, IEnumerable<IValidateOptions<T>> validators,
@@ -36,7 +39,9 @@ internal sealed class LastValidOptionsFactory<
         }
     }
 
-    /// <summary>If the settings change during the binding, its result does not match them. So only a second refusal counts.</summary>
+    /// <summary>
+    /// Binds and validates the options, retrying once, because settings that change during the binding can cause a spurious failure.
+    /// </summary>
     private T Bind(string name)
     {
         try

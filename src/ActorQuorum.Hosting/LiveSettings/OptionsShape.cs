@@ -7,7 +7,10 @@ using Microsoft.Extensions.Configuration;
 
 namespace ActorQuorum.Hosting.LiveSettings;
 
-/// <summary>Finds a setting whose shape does not fit its option. The binder would silently leave that option at its default.</summary>
+/// <summary>
+/// Checks by reflection that the settings stored in the cluster have the shape of an options type, for <c>KeepLastValid</c>. For example,
+/// it finds plain text in place of a list, which the configuration binder would silently skip, leaving the property at its default.
+/// </summary>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = Trimmed)]
 [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = Trimmed)]
 [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = Trimmed)]
@@ -22,17 +25,24 @@ internal sealed class OptionsShape(IDictionary<string, string?> settings, Settin
     private readonly ILookup<string, string> _children = settings.Keys.SelectMany(ListUpward).Distinct(StringComparer.OrdinalIgnoreCase)
         .ToLookup(name => ConfigurationPath.GetParentPath(name) ?? "", StringComparer.OrdinalIgnoreCase);
 
-    /// <summary>A broken document above the section counts too, because it has taken the section's values away.</summary>
+    /// <summary>
+    /// Returns the first setting that does not match its type, with a description of the expected value, or null. Plain text in a parent of
+    /// the section also counts, because a malformed JSON document there removes the section's values.
+    /// </summary>
     public (string Name, string Expected)? FindMisfit(string section, Type options) =>
         ListUpward(section).FirstOrDefault(names.IsText) is { } text ? (text, AnObject) : FindAt(section, options);
 
     public bool HasStoredChildren(string name) => _children.Contains(name);
 
-    /// <summary>Of two properties for one key, the one with a setter counts. The other is computed from it.</summary>
+    /// <summary>
+    /// Lists the bindable properties. If two properties map to the same key, the one with a setter is used, because the other is computed
+    /// from it.
+    /// </summary>
     public static IEnumerable<PropertyInfo> ListProperties(Type type) =>
         type.GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(property => property.GetIndexParameters() is [])
             .OrderBy(property => !property.CanWrite).DistinctBy(GetKey);
 
+    /// <summary>Lists a path and then its ancestors: <c>A:B:C</c>, <c>A:B</c>, <c>A</c>.</summary>
     private static IEnumerable<string> ListUpward(string name)
     {
         var parts = name.Split(':', MaxDepth);
@@ -42,7 +52,10 @@ internal sealed class OptionsShape(IDictionary<string, string?> settings, Settin
     public static string GetKey(PropertyInfo property) =>
         property.GetCustomAttribute<ConfigurationKeyNameAttribute>()?.Name ?? property.Name;
 
-    /// <summary>Returns null for a class that is no collection. The items of a dictionary are its values.</summary>
+    /// <summary>
+    /// Returns the item type of a collection, or null if the type is not a collection. For a dictionary, it returns the value type and sets
+    /// <paramref name="key"/> to the key type.
+    /// </summary>
     public static Type? FindItemType(Type type, out Type key)
     {
         key = typeof(string);
@@ -67,7 +80,7 @@ internal sealed class OptionsShape(IDictionary<string, string?> settings, Settin
         var converter = TypeDescriptor.GetConverter(type);
         if (converter.CanConvertFrom(typeof(string)))
         {
-            // A later source can override the value.
+            // Check the effective value, because a later configuration source can override the stored one.
             value = merged[name];
             var plain = Nullable.GetUnderlyingType(type) ?? type;
             var fits = value is null ? Type.GetTypeCode(plain) == TypeCode.Object && plain != typeof(TimeSpan) : Converts(converter, value);

@@ -55,7 +55,8 @@ public static class QuorumConfigurationExtensions
         builder.Configuration.Add(provider);
         provider.Fallback = null;
 
-        // A later source can replace the connection. The program must not go on with the first cluster's settings until its host starts.
+        // A source that is added later can override the connection string. Switch clusters immediately in that case, so that the
+        // application's startup code does not keep reading the first cluster's settings.
         var sources = builder.Configuration.Sources.Count;
         var used = added?.Options;
         var following = ChangeToken.OnChange(builder.Configuration.GetReloadToken, () =>
@@ -65,7 +66,8 @@ public static class QuorumConfigurationExtensions
         HostedQuorum.AddTo(builder.Services);
         builder.Services.TryAddSingleton<RefusedSettings>();
 
-        // The host creates its services in this order, so the others see the settings of a node.
+        // The host creates hosted services in registration order. Insert this one first, so that the others already see the settings that
+        // it loads from an embedded node.
         builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(services =>
         {
             following.Dispose();
@@ -155,10 +157,13 @@ public static class QuorumConfigurationExtensions
         });
     }
 
-    /// <summary>The prefix <c>settings</c> must not select <c>settings2/</c>.</summary>
+    /// <summary>Appends a separator if there is none, so that the prefix <c>settings</c> does not match <c>settings2/</c>.</summary>
     private static string AsFolder(string prefix) => prefix[^1] is '/' or ':' ? prefix : $"{prefix}/";
 
-    /// <summary>Gives a provider what exists only in a built host, and stops it with the host.</summary>
+    /// <summary>
+    /// Supplies a provider with the services that exist only in a built host (the logger, the health reporting and an embedded node), and
+    /// stops the provider when the host is disposed.
+    /// </summary>
     private sealed class SettingsService : IHostedService, IDisposable
     {
         private readonly QuorumConfigurationProvider _provider;

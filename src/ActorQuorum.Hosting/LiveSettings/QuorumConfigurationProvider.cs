@@ -9,12 +9,19 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.LiveSettings;
 
-/// <summary>Gives the keys under a prefix as settings. The key <c>PREFIX</c> + <c>Shop/Title</c> is <c>Shop:Title</c>.</summary>
-/// <remarks>It is its own source, so a builder that builds its sources again gets the same running provider.</remarks>
+/// <summary>
+/// A .NET configuration provider that exposes the keys under a prefix as settings: the key <c>PREFIX</c> + <c>Shop/Title</c> becomes
+/// <c>Shop:Title</c>. It follows the keys through a <see cref="LocalCopy"/> (an in-memory cache that a watch keeps current), and raises a
+/// reload for each change.
+/// </summary>
+/// <remarks>
+/// The provider is also its own <see cref="IConfigurationSource"/>, so a builder that rebuilds its sources gets the same running instance.
+/// If the cluster is replaced by an empty one, the previous settings stay in use until their keys are restored.
+/// </remarks>
 internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings json, bool isOptional, TimeSpan patience)
     : ConfigurationProvider, IConfigurationSource, IDisposable
 {
-    /// <summary>How long <c>Reload</c> waits for the keys. A later answer still changes the settings.</summary>
+    /// <summary>How long <c>Reload</c> waits for the keys. A response that arrives later still updates the settings.</summary>
     private static readonly TimeSpan s_maxReload = TimeSpan.FromSeconds(2);
 
     private readonly Lock _showing = new();
@@ -28,19 +35,22 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     private IReadOnlyDictionary<Bytes, StoreEntry>? _shown;
     private QuorumStore? _store;
 
-    /// <summary>The cluster that the shown settings came from.</summary>
+    /// <summary>Identifies the cluster that the published settings came from, in order to detect its replacement.</summary>
     private ClusterStay? _source;
 
-    /// <summary>The keys that an empty successor of the cluster has not got back yet. They stay in use.</summary>
+    /// <summary>The entries of the previous cluster that its empty replacement does not have yet. They stay in use.</summary>
     private volatile StoreEntry[] _lost = [];
 
-    /// <summary>Opens the store, and returns the client if this provider owns it. It is null while a host's node has not started.</summary>
+    /// <summary>
+    /// Opens the store, and also returns the client if this provider must dispose it. The property is null until a host's embedded node is
+    /// available.
+    /// </summary>
     public Func<(QuorumStore Store, IDisposable? Client)>? Connect { get; set; }
 
-    /// <summary>Is asked once if required settings cannot be read. It returns another <see cref="Connect"/>, or null.</summary>
+    /// <summary>Called once if required settings cannot be read. It returns an alternative to <see cref="Connect"/>, or null.</summary>
     public Func<Func<(QuorumStore Store, IDisposable? Client)>?>? Fallback { get; set; }
 
-    /// <summary>Why the settings differ from the stored ones, or null.</summary>
+    /// <summary>Why the published settings differ from those in the cluster, or null if they do not.</summary>
     public string? Problem
     {
         get
@@ -61,12 +71,15 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// <inheritdoc cref="Start"/>
     public override void Load()
     {
-        // A listener of this provider can call Reload.
+        // A change listener of this provider can call Reload while the lock is held, and must not wait then.
         if (_copy is not { } copy) Start();
         else if (!_showing.IsHeldByCurrentThread && Scheduler.TryWait(Scheduler.Run(copy.ReadAgainAsync), s_maxReload)) Show(copy);
     }
 
-    /// <summary>The options that are being created begin by listing their section. Text or an array there would reset them all.</summary>
+    /// <summary>
+    /// Lists the child keys, which is the binder's first step. Throws if the section that is being bound holds plain text, or an array in
+    /// place of an object, because the binder would otherwise reset all options to their defaults.
+    /// </summary>
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
         if (BoundSection.Is(parentPath)
@@ -78,6 +91,9 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         return base.GetChildKeys(earlierKeys, parentPath);
     }
 
+    /// <summary>
+    /// Throws if a stored setting has the wrong shape for <paramref name="options"/>, or if the binder has dropped a collection item.
+    /// </summary>
     public void RequireBound(string section, object options, object defaults, IConfiguration merged)
     {
         var shape = new OptionsShape(Data, _names, merged);
@@ -90,7 +106,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         }
     }
 
-    /// <summary>Forgets its cluster, and reads the settings of another one.</summary>
+    /// <summary>Discards the current settings, and loads those of a different cluster.</summary>
     public void SwitchTo(Func<(QuorumStore Store, IDisposable? Client)> connect)
     {
         Stop();
@@ -106,6 +122,9 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         Start();
     }
 
+    /// <summary>
+    /// Loads the settings and starts to watch them. Does nothing if the provider is already running or cannot connect yet.
+    /// </summary>
     /// <exception cref="QuorumException">The settings cannot be read, and are not optional.</exception>
     public void Start()
     {
@@ -134,7 +153,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         }
         catch (QuorumException)
         {
-            // The settings appear when the copy has read them.
+            // The settings are optional. The local copy keeps retrying, and they are published once it succeeds.
         }
 
         _ = Task.Run(() => FollowAsync(copy));
@@ -147,7 +166,10 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         if (_copy?.Current.Problem is { } problem) Warn(problem);
     }
 
-    /// <summary>When its sources change, a builder builds them again, and then disposes the earlier providers.</summary>
+    /// <summary>
+    /// Stops the provider when its last reference is released. References are counted because a builder whose sources change builds them
+    /// again before it disposes the earlier providers.
+    /// </summary>
     public void Dispose()
     {
         if (Interlocked.Decrement(ref _users) <= 0) Stop();
@@ -183,7 +205,10 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     private void Warn(Exception problem) =>
         _log.LogWarning("The settings under {Prefix} stay as they are, because they cannot be read: {Reason}", prefix, problem.Message);
 
-    /// <summary>It takes the state within the lock, so that an older one never follows a newer one.</summary>
+    /// <summary>
+    /// Publishes the current state of <paramref name="copy"/>. The state is read inside the lock, so that an older state never overwrites a
+    /// newer one.
+    /// </summary>
     private void Show(LocalCopy copy)
     {
         lock (_showing)
@@ -191,7 +216,10 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
                 Show(state);
     }
 
-    /// <summary>A setting can also return within a document, which its former key would override.</summary>
+    /// <summary>
+    /// Removes the retained entries that the new cluster has again, either as the same key or within a JSON document. A retained key would
+    /// otherwise override the document's value.
+    /// </summary>
     private void DropReturned(LocalCopyState state)
     {
         var stored = new SettingNames(json).Read(state.Entries.Values, _prefixBytes, new HashSet<string>());
@@ -221,7 +249,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         }
         catch (AggregateException error)
         {
-            // A value that does not fit its option must not stop the change that corrects it.
+            // A listener that rejects a value must not stop the watch, or the change that corrects the value would never arrive.
             _log.LogError(error, "The application rejected revision {Revision} of the settings under {Prefix}", state.Revision, prefix);
         }
     }
