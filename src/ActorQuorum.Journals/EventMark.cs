@@ -3,14 +3,22 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals;
 
 /// <summary>
-/// Names one event, and with it all before it. A writer has one line of events, and its first one names the writer that it follows. After
-/// an erasure or a restore, the same sequence number has another writer.
+/// Identifies one event of a persistence ID by its sequence number and a hash of its writer (the actor incarnation that persisted it), much
+/// as Raft identifies a log entry by index and term.
 /// </summary>
-/// <param name="SequenceNr">The event's number. Zero stands for no event.</param>
-/// <param name="Writer">The <see cref="StoredEvent.Writer"/>, or zero if it is not known.</param>
+/// <remarks>
+/// Each writer produces one linear history, and its first event records which writer it follows, so a matching fingerprint implies that all
+/// earlier events match too. After an erasure or a restore from backup, the same sequence number has a different writer, which is how a
+/// diverged history is detected.
+/// </remarks>
+/// <param name="SequenceNr">The event's sequence number, or zero for no event.</param>
+/// <param name="Writer">The <see cref="StoredEvent.Writer"/>, or zero if it is unknown.</param>
 internal readonly record struct EventMark(long SequenceNr, int Writer)
 {
-    /// <summary>Returns whether a record has this event, or null if only the event itself can tell.</summary>
+    /// <summary>
+    /// Returns whether the history that <paramref name="record"/> describes includes this event, or null if the caller must read the stored
+    /// event to decide.
+    /// </summary>
     public bool? IsIn(IdRecord record)
     {
         if (SequenceNr > record.Head) return false;
@@ -20,6 +28,6 @@ internal readonly record struct EventMark(long SequenceNr, int Writer)
         return SequenceNr == record.Earlier?.Head && record.Earlier.Writer == Writer ? true : null;
     }
 
-    /// <summary>Whether a stored event has this number, and another writer.</summary>
+    /// <summary>Whether <paramref name="stored"/> has the same sequence number but a different known writer.</summary>
     public bool Contradicts(StoredEvent stored) => stored.SequenceNr == SequenceNr && stored.Writer != 0 && stored.Writer != Writer;
 }

@@ -6,7 +6,10 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals;
 
-/// <summary>Reads the events of one persistence id.</summary>
+/// <summary>
+/// Reads the events and the highest sequence number of a persistence ID from one cluster, for recovery and for queries. Events are stored
+/// in <see cref="EventRecord"/>s, each of which is one key with one or more events.
+/// </summary>
 internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
 {
     private const int FirstPageRecords = 32;
@@ -17,7 +20,9 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
         return (Head.Decode(head), revision);
     }
 
-    /// <summary>Returns the offset of an event, or null if it is deleted or damaged.</summary>
+    /// <summary>
+    /// Returns the query offset of an event by finding its record in the index of all events, or null if the event is deleted or corrupt.
+    /// </summary>
     public async Task<long?> FindOffsetAsync(KeyName id, long sequenceNr)
     {
         var (found, _) = await reader.RangeAsync(StoreReader.Request(keys.Records(id, sequenceNr), 1), default).AnyContext();
@@ -31,7 +36,10 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
             : null;
     }
 
-    /// <summary>Returns the events of the record that an index entry names, or one that stands for its damage.</summary>
+    /// <summary>
+    /// Decodes the record that an index entry points to, and assigns each event its offset. A corrupt record yields one placeholder event
+    /// that carries the error.
+    /// </summary>
     public async ValueTask<IEnumerable<FoundEvent>> DecodeAsync(IndexEntry entry, KeyValue stored, CancellationToken cancellationToken)
     {
         if (EventRecord.TryDecode(stored, out var damage) is not { } record)
@@ -46,7 +54,9 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
         return record.Events.Select((next, i) => new FoundEvent(firstOffset + i, persistenceId, next));
     }
 
-    /// <summary>Returns the events between two inclusive bounds, in pages.</summary>
+    /// <summary>
+    /// Returns the events whose sequence numbers are between two inclusive bounds, in pages. A corrupt record yields one placeholder event.
+    /// </summary>
     public async IAsyncEnumerable<List<StoredEvent>> ReadAsync(
         KeyName id, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

@@ -4,9 +4,15 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Journals;
 
-/// <summary>The value of one key: the events of one or more atomic writes of a persistence id.</summary>
-/// <param name="Epoch">The epoch in the record's index keys.</param>
-/// <param name="LongId">The persistence id if the key has only its hash. Otherwise empty.</param>
+/// <summary>
+/// The stored form of journal events: the value of one key, which holds the events of one or more atomic writes of a persistence ID.
+/// </summary>
+/// <remarks>
+/// Sequence numbers and timestamps are delta-encoded. An event's metadata (writer, manifests, serializer and tags) is omitted when it
+/// equals that of the previous event, which a flag indicates.
+/// </remarks>
+/// <param name="Epoch">The epoch (a numbered section of the journal's indexes) that contains the record's index keys.</param>
+/// <param name="LongId">The persistence ID if it is so long that the key contains only its hash. Otherwise empty.</param>
 /// <param name="Events">At least one event, in ascending order.</param>
 internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<StoredEvent> Events)
 {
@@ -79,6 +85,6 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
         return writer;
     }
 
-    /// <summary>Returns each tag of the events once.</summary>
+    /// <summary>Returns the distinct tags of all events.</summary>
     public IReadOnlyCollection<string> GetTags() => Events is [var only] ? only.Tags : [.. Events.SelectMany(next => next.Tags).Distinct()];
 }

@@ -2,15 +2,18 @@ using System.Globalization;
 
 namespace ActorQuorum.Journals;
 
+/// <summary>An event that a journal query returns, with its persistence ID and the offset at which the query can resume.</summary>
 internal readonly record struct FoundEvent(long Offset, string PersistenceId, StoredEvent Event)
 {
-    /// <summary>The offset of an event that was read by its persistence id for an export.</summary>
+    /// <summary>The offset of an event that an export has read by its persistence ID, and therefore without an index offset.</summary>
     public const long NoOffset = -1;
 
-    /// <summary>Where a query resumes after this event. Null if <see cref="Offset"/> says that.</summary>
+    /// <summary>
+    /// Where a query of a journal on several clusters resumes after this event. Null if <see cref="Offset"/> alone is sufficient.
+    /// </summary>
     public JournalPosition? Position { get; init; }
 
-    /// <summary>The number of the cluster that has issued <see cref="Offset"/>.</summary>
+    /// <summary>The number of the cluster that issued <see cref="Offset"/>.</summary>
     public int Cluster { get; init; }
 
     public string OffsetText => Position?.ToString() ?? Offset.ToString(CultureInfo.InvariantCulture);

@@ -5,13 +5,20 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Journals;
 
-/// <summary>Reads an index in the order of its offsets: by epoch, then by revision, then by position.</summary>
-/// <param name="reader">The reader.</param>
-/// <param name="index">The prefix of the index.</param>
+/// <summary>Pages through a journal index (of all events, or of one tag) in offset order, for queries that are catching up.</summary>
+/// <remarks>
+/// Index keys are grouped into epochs, which are numbered sections of limited size. Within an epoch, the key order is not the commit order,
+/// so the cursor has the store sort one epoch at a time by create revision. Offsets are thus ordered by epoch, then by revision, then by
+/// position within the transaction. A page never ends in the middle of a transaction.
+/// </remarks>
+/// <param name="reader">The reader of the cluster's store.</param>
+/// <param name="index">The key prefix of the index.</param>
 /// <param name="epoch">The first epoch to read.</param>
 internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoch)
 {
-    /// <summary>More than one transaction can add to an index, so a full page contains at least one complete transaction.</summary>
+    /// <summary>
+    /// Exceeds the number of entries that one transaction can add to an index, so a full page contains at least one complete transaction.
+    /// </summary>
     private const int PageEntries = 2048;
 
     private int _epoch = epoch;
@@ -21,7 +28,10 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
 
     private ByteString EpochPrefix => PersistenceKeys.IndexEpoch(index, _epoch);
 
-    /// <summary>Returns the next entries up to a revision that the store has reached. Returns none if there are no more.</summary>
+    /// <summary>
+    /// Returns the next entries up to <paramref name="toRevision"/>, which the store must already have reached. Returns an empty list at
+    /// the end.
+    /// </summary>
     public async Task<List<IndexEntry>> ReadAsync(long toRevision, CancellationToken cancellationToken)
     {
         while (_revision < toRevision)
@@ -29,7 +39,7 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
             var entries = await ReadInEpochAsync(toRevision, cancellationToken).AnyContext();
             if (entries.Count > 0) return entries;
 
-            // A rare tag has few entries in each epoch, so read many epochs at once.
+            // The current epoch has no more entries. A rare tag has few entries per epoch, so read many later epochs at once.
             var later = PersistenceKeys.WithPrefix(index) with { Start = PersistenceKeys.WithPrefix(EpochPrefix).RangeEnd };
             var (page, _) = await reader.RangeAsync(StoreReader.Request(later, PageEntries), cancellationToken).AnyContext();
             entries = Sort(page.Kvs);
@@ -38,7 +48,8 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
                 var incomplete = Epoch.GetNumber(entries[^1].LastOffset);
                 if (Epoch.GetNumber(entries[0].LastOffset) == incomplete)
                 {
-                    // The current epoch may have entries after toRevision. Stay in it unless this later epoch began before.
+                    // One later epoch fills the page. Move to it only if it began by toRevision, because otherwise the current epoch may
+                    // still have entries after toRevision.
                     var first = await ReadFirstRevisionAsync(incomplete, cancellationToken).AnyContext();
                     if (first > toRevision) break;
                     if (first is not null) _epoch = incomplete;

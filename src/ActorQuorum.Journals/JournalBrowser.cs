@@ -8,16 +8,20 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Journals;
 
-/// <param name="PersistenceId">The persistence id.</param>
-/// <param name="Highest">Its highest sequence number, also if that event is deleted.</param>
-/// <param name="Writes">The number of its records.</param>
+/// <summary>What a journal stores for one persistence ID, as shown to an operator.</summary>
+/// <param name="PersistenceId">The persistence ID.</param>
+/// <param name="Highest">Its highest sequence number, even if that event is deleted.</param>
+/// <param name="Writes">The number of its event records, each of which holds one or more events.</param>
 /// <param name="Snapshots">The number of its snapshots.</param>
 internal sealed record IdSummary(string PersistenceId, long Highest, long Writes, long Snapshots);
 
-/// <summary>Tells an operator what a journal holds.</summary>
+/// <summary>
+/// Lists and measures the contents of a journal in one cluster, for the operator commands. A key's kind is one letter: <c>e</c> for event
+/// records, <c>s</c> for snapshots, and <c>h</c> for the head record that holds a persistence ID's highest sequence number.
+/// </summary>
 internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
 {
-    /// <summary>Lists the key prefixes of all journals, with one read for each.</summary>
+    /// <summary>Lists the key prefixes of all journals, with one read per journal.</summary>
     public static async IAsyncEnumerable<string> ListJournalsAsync(StoreReader reader)
     {
         var rest = PersistenceKeys.WithPrefix(ByteString.CopyFrom(Horizon.JournalRoot));
@@ -30,7 +34,7 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
         }
     }
 
-    /// <summary>Lists the ids that have snapshots, with one read for each.</summary>
+    /// <summary>Lists the persistence IDs that have snapshots, with one read per ID.</summary>
     public async IAsyncEnumerable<KeyName> ListSnapshotIdsAsync()
     {
         var (rest, start) = (GetKeys('s'), keys.Key('s').Length);
@@ -42,7 +46,7 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
         }
     }
 
-    /// <summary>Lists the ids that began in another cluster.</summary>
+    /// <summary>Lists the persistence IDs whose earlier events are in another cluster.</summary>
     public IAsyncEnumerable<KeyName> ListMovedIdsAsync() => reader.ReadPagesAsync(GetKeys('h'), 1, default).SelectMany(page => page)
         .Where(IsMoved).Select(entry => KeyName.FromKey(entry.Key.Span[keys.Key('h').Length..]));
 
@@ -54,7 +58,10 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
         return new(persistenceId, Head.Decode(head), writes, await reader.CountAsync(GetKeys('s', id), default).AnyContext());
     }
 
-    /// <summary>Reads the keys of one kind, and adds their sizes with their values. It counts events instead of records.</summary>
+    /// <summary>
+    /// Returns the number and total size (keys plus values) of a persistence ID's keys of one kind. For event records, it counts the events
+    /// in them.
+    /// </summary>
     public async Task<(long Count, long SizeBytes)> MeasureAsync(char kind, KeyName id)
     {
         var (count, sizeBytes) = (0L, 0L);
@@ -76,7 +83,7 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
         }
         catch (InvalidDataException)
         {
-            // A read of that id reports the damage.
+            // The corruption is reported when that persistence ID is read.
             return false;
         }
     }

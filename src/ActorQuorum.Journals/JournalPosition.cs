@@ -4,18 +4,27 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals;
 
-/// <summary>Where an index query resumes. Its text is <c>FIRST-LAST:MOVES:OFFSET,OFFSET</c>, or the offset of one cluster alone.</summary>
-/// <param name="Slices">The slices that the query has read. The offsets say nothing about the others.</param>
-/// <param name="PassedMoves">The query has returned all events that the sources of this many moves had before their seals.</param>
-/// <param name="Offsets">The last returned offset of each cluster. It is zero for those that are missing.</param>
+/// <summary>
+/// The offset of a query over a journal that spans several clusters: a vector with one offset per cluster. Its text is
+/// <c>FIRST-LAST:MOVES:OFFSET,OFFSET</c>, or a plain number for a journal on one cluster.
+/// </summary>
+/// <remarks>
+/// Persistence IDs are hashed into slices, and a move reassigns slices to another cluster after the source cluster has sealed them against
+/// further writes.
+/// </remarks>
+/// <param name="Slices">The slices that the query reads. The offsets are not valid for other slices.</param>
+/// <param name="PassedMoves">
+/// The number of moves for which the query has returned all events that the source cluster stored before its seal.
+/// </param>
+/// <param name="Offsets">The last returned offset of each cluster, by cluster number. A missing element means zero.</param>
 internal sealed record JournalPosition(SliceRange Slices, int PassedMoves, ImmutableArray<long> Offsets)
 {
     public static JournalPosition Start { get; } = After(0);
 
-    /// <summary>Returns the position of an offset from the time of one cluster.</summary>
+    /// <summary>Converts a plain offset, issued while the journal had only one cluster, to a position.</summary>
     public static JournalPosition After(long offset) => new(SliceRange.All, 0, [offset]);
 
-    /// <summary>Returns null if the text is no position.</summary>
+    /// <summary>Parses the text of a position, or returns null if it is invalid.</summary>
     public static JournalPosition? Parse(string text)
     {
         if (ParseNumber(text) is { } offset) return After(offset);
@@ -34,8 +43,10 @@ internal sealed record JournalPosition(SliceRange Slices, int PassedMoves, Immut
         return this with { Offsets = padded.SetItem(cluster, offset) };
     }
 
-    /// <summary>Returns the same position for a part of its slices.</summary>
-    /// <exception cref="ArgumentException">The position has passed over events of these slices.</exception>
+    /// <summary>Narrows the position to a subrange of its slices.</summary>
+    /// <exception cref="ArgumentException">
+    /// <paramref name="slices"/> is not within <see cref="Slices"/>, so resuming would skip events.
+    /// </exception>
     public JournalPosition For(SliceRange slices) => Slices.Contains(slices.First) && Slices.Contains(slices.Last)
         ? this with { Slices = slices }
         : throw new ArgumentException(

@@ -8,11 +8,20 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Journals;
 
-/// <summary>Runs queries on one cluster as sequences of pages. A current query ends with what was stored when it began.</summary>
-/// <remarks>Live queries read the newest keys, and use watches to know when. Compaction therefore cannot make them miss anything.</remarks>
+/// <summary>
+/// Implements the Akka.Persistence queries (events by persistence ID, by tag, all events, and persistence IDs) for one cluster, as
+/// sequences of pages. A current query ends with the events that were stored when it began, while a live query waits for new ones.
+/// </summary>
+/// <remarks>
+/// <para>Live queries always read the latest revision, and use a watch only as a signal to read again, so MVCC compaction cannot make them
+/// miss events.</para>
+/// <para>Each pass of an index query first reads which offsets the cluster has issued. A restore from backup starts a new era (a separate
+/// range of offsets), so an offset that the restore has lost fails with <see cref="UnknownOffsetException"/> instead of silently skipping
+/// events.</para>
+/// </remarks>
 internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bool isLive)
 {
-    /// <summary>The number of records that an index query reads at the same time.</summary>
+    /// <summary>The number of event records that an index query reads concurrently.</summary>
     private const int MaxRecordReads = 32;
 
     private const int MaxPageBytes = 16 << 20;
@@ -23,34 +32,48 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
 
     private readonly StoreReader _reader = new(store, waitsForQuorum: isLive);
 
-    /// <summary>The slices whose ids and index entries are returned.</summary>
+    /// <summary>Restricts the results to these slices (hash partitions of the persistence IDs).</summary>
     public SliceRange Slices { get; init; } = SliceRange.All;
 
-    /// <summary>Reads the range <see cref="GetEnd"/> together with other queries. Null if this query reads it alone.</summary>
+    /// <summary>
+    /// Coalesces the reads of the <see cref="GetEnd"/> range with those of other queries. Null if this query reads the range itself.
+    /// </summary>
     public SharedRead? SharedEnd { get; init; }
 
-    /// <summary>Gets each answer that has the journal's offsets and this cluster's share. It throws if the query must not go on.</summary>
+    /// <summary>
+    /// Validates each response for the <see cref="GetEnd"/> range, which includes the cluster's share (its slice assignment). It throws if
+    /// the query must not continue.
+    /// </summary>
     public Func<RangeResponse, CancellationToken, Task>? CheckShare { get; init; }
 
-    /// <summary>Whether an index query returns an empty page whenever it has returned all that was stored.</summary>
+    /// <summary>Whether an index query returns an empty page each time it has caught up with the stored events.</summary>
     public bool ReportsCatchingUp { get; init; }
 
-    /// <summary>An index query joins the events that are stored already, until a page has this many or 16 MiB.</summary>
+    /// <summary>An index query combines already stored events into one page until the page has this many events or 16 MiB.</summary>
     public int PageEvents { get; init; } = 1;
 
-    /// <summary>Chooses the entries whose records an index query reads. Null for all.</summary>
+    /// <summary>Selects the index entries whose records a query reads. Null selects all.</summary>
     public Func<IndexEntry, bool>? Wants { get; init; }
 
-    /// <summary>Is called after each stretch of the index, with the offset before it and its last one. It returns deleted events.</summary>
+    /// <summary>
+    /// Returns the deleted events that are retained for a projection, after the first given offset and up to the second. The query calls it
+    /// for each part of the index that it has read, and merges the results.
+    /// </summary>
     public Func<long, long, CancellationToken, Task<List<FoundEvent>>>? ReadKept { get; init; }
 
-    /// <summary>A sequence number that the id of <see cref="ByPersistenceIdAsync"/> has reached, perhaps in another cluster.</summary>
+    /// <summary>
+    /// A sequence number that the persistence ID of <see cref="ByPersistenceIdAsync"/> is known to have reached, possibly in another
+    /// cluster. A lower stored number means that the ID was erased.
+    /// </summary>
     public long KnownHighest { get; set; }
 
-    /// <summary>Changes when the client detects a rollback. Unlike a restored snapshot, a rollback begins no new era of offsets.</summary>
+    /// <summary>
+    /// Changes when the client detects that the cluster's state was rolled back. Unlike a restore from backup, a rollback starts no new era
+    /// of offsets, so it needs its own check.
+    /// </summary>
     private long? RolledBackAt => store.Gateway.Stay?.RolledBackAt;
 
-    /// <summary>Returns the keys of the eras, the last write and the share.</summary>
+    /// <summary>Returns the key range of the journal's metadata: the eras, the last write and the cluster's slice assignment.</summary>
     public static KeyInterval GetEnd(PersistenceKeys keys) => new(keys.Eras.Memory, keys.Map.Memory);
 
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
@@ -72,7 +95,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             var highest = record.Head;
             if (isLive && await ReadOffsetsAsync(cancellationToken).AnyContext() is var (issued, _))
             {
-                // After a restore, new events can have sequence numbers that this query has passed.
+                // After a restore, new events can reuse sequence numbers that this query has already returned.
                 if (!issued.Contains(seen)) throw Restored(persistenceId, from - 1);
                 if (highest >= from && highest > 0) seen = issued.Last;
             }
@@ -109,7 +132,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
                 if (offset != start && !await HasEventAsync(offset, cancellationToken).AnyContext()) throw RolledBack(offset);
             }
 
-            // Another cluster can have other events at the revisions that the cursor has passed.
+            // A new era means a restored cluster, which can have different events at the revisions that the cursor has passed.
             var era = issued.Eras.LastOrDefault().First;
             if (cursor is null || era != checkedEra)
             {
@@ -140,7 +163,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
 
         async ValueTask<List<FoundEvent>> FinishAsync(List<FoundEvent> events, long last)
         {
-            // These events may belong to either history, so they are read again once the query's position has been checked.
+            // A rollback happened during the read, so the events may be from before or after it. Check the offset and read them again.
             if (knownRollback != RolledBackAt) return [];
             if (ReadKept is { } read && last > passed && await read(passed, last, cancellationToken).AnyContext() is { Count: > 0 } kept)
                 events = [.. kept.UnionBy(events, found => found.Offset).OrderBy(found => found.Offset)];
@@ -151,6 +174,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         }
     }
 
+    /// <summary>Verifies that a query can resume from an offset.</summary>
     /// <exception cref="UnknownOffsetException">This cluster has not issued the offset, or has lost it.</exception>
     public async Task RequireIssuedAsync(long offset, CancellationToken cancellationToken) =>
         Require((await ReadOffsetsAsync(cancellationToken).AnyContext()).Issued, offset);
@@ -170,17 +194,19 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         return false;
     }
 
-    /// <summary>Returns the offset after which only this many events follow. Their offsets are held in memory.</summary>
+    /// <summary>
+    /// Returns the offset after which only the last <paramref name="count"/> events follow. Their index entries are held in memory.
+    /// </summary>
     public async Task<long> FindFromEndAsync(string? tag, int count, CancellationToken cancellationToken)
     {
-        // One more entry also has the event before the wanted ones, unless a delete has left entries without events.
+        // count + 1 entries include the event before the wanted ones, unless a delete has left entries without events.
         long? offset = null;
         for (var entries = count + 1L; offset is null; entries *= 2)
             offset = await FindFromEndAsync(tag, count + 1L, entries, cancellationToken).AnyContext();
         return offset.Value;
     }
 
-    /// <summary>Returns the ids that have begun in this cluster.</summary>
+    /// <summary>Returns the persistence IDs whose first event was written in this cluster.</summary>
     public async IAsyncEnumerable<IEnumerable<string>> PersistenceIdsAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -204,7 +230,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
                 yield return ToIds(changes.Changes.Where(change => !change.IsDelete).Select(change => change.Entry!.ToMessage()));
             }
 
-            // If a scan outlasts the journal's history, the watch fails at once, and will do so after the next scan too.
+            // The watch has ended, so scan again. Pause first: if a scan takes longer than the history is retained, every watch fails
+            // immediately, and the scans would run back to back.
             var pause = TimeSpan.FromTicks(Math.Clamp(scanTime.Ticks, s_minScanPause.Ticks, s_maxScanPause.Ticks));
             await Task.Delay(pause, Scheduler.Time, cancellationToken).AnyContext();
         }
@@ -228,10 +255,15 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
 
     private ByteString GetIndex(string? tag) => tag is null ? keys.AllIndex : keys.TagIndex(tag);
 
-    /// <summary>Returns the offset of the nth event from the end, zero if there are fewer, or null if the window is too small.</summary>
+    /// <summary>
+    /// Searches the last <paramref name="window"/> index entries for the nth event from the end. Returns its offset, zero if the journal
+    /// has fewer events, or null if the window is too small.
+    /// </summary>
     private async Task<long?> FindFromEndAsync(string? tag, long nth, long window, CancellationToken cancellationToken)
     {
         var (index, epoch) = (GetIndex(tag), 0);
+
+        // Binary search for the last epoch from which the index still has enough entries.
         for (var step = 1 << 30; step > 0; step >>= 1)
         {
             var later = PersistenceKeys.WithPrefix(index) with { Start = PersistenceKeys.IndexEpoch(index, epoch + step).Memory };
@@ -257,7 +289,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         return epoch == 0 && last.Count < window ? 0 : null;
     }
 
-    /// <summary>Reads the eras, the last write and the share at one revision.</summary>
+    /// <summary>Reads the journal's metadata (see <see cref="GetEnd"/>) at a single revision.</summary>
     private async Task<(RangeResponse Found, long Revision)> ReadEndAsync(CancellationToken cancellationToken)
     {
         var reader = SharedEnd is { } shared ? new(store, isLive) { Send = (_, token) => shared.ReadAsync(token) } : _reader;
@@ -275,7 +307,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             ? Epoch.Read((await _reader.RangeAsync(new() { Key = keys.Epoch }, cancellationToken).AnyContext()).Response)
             : Epoch.First;
 
-        // An append between the two reads moves the epoch far ahead, to offsets that the transactions have never issued.
+        // An append between the two reads has moved the epoch far ahead, to offsets that were never issued, so read both again.
         if (epoch.Start > revision) return await ReadOffsetsAsync(cancellationToken).AnyContext();
         return (IssuedOffsets.Decode(keys, eras.Value.Span, last.Value.Span, last.ModRevision, epoch), revision);
     }
@@ -294,7 +326,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         };
     }
 
-    /// <summary>Offsets follow the leader's clock, so the events since a rollback have higher offsets than the lost ones.</summary>
+    /// <summary>
+    /// Offsets are derived from the leader's clock, so events written after a rollback have higher offsets than the lost ones.
+    /// </summary>
     private UnknownOffsetException RolledBack(long offset) => new(
         $"The journal '{keys.Prefix}' was rolled back, and no longer has the event at offset {offset}. "
         + "Rebuild the read model from the start, or continue from that offset to get the events since the rollback.", offset, offset);

@@ -2,7 +2,10 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals;
 
-/// <summary>The errors for an id whose record is not what an actor builds on.</summary>
+/// <summary>
+/// Creates the errors that a persistent actor gets when the stored state of its persistence ID (its <see cref="IdRecord"/>) contradicts
+/// what the actor has recovered, for example after an erasure, a restore from backup or a second writer.
+/// </summary>
 internal static class RecordErrors
 {
     private const string Restart = "Restart this actor so that it recovers";

@@ -7,20 +7,28 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Journals;
 
 /// <summary>
-/// Lets the requests of all journals, snapshot stores and queries of a program wait, so that a burst does not overload a node. Writes and
-/// recoveries take turns with the other requests, because actors stand still during them. Without a quorum, all waiting requests fail.
+/// Limits the number and size of the concurrent requests that an application's journals, snapshot stores and queries send to a cluster, so
+/// that a burst waits in the client instead of overloading a node.
 /// </summary>
+/// <remarks>
+/// Urgent requests (writes and recoveries, which block an actor) have their own queue, and the two queues are served alternately. A request
+/// that an overloaded node rejects is retried with linear backoff. When one request finds that the cluster has no reachable leader, all
+/// waiting requests fail too.
+/// </remarks>
 internal sealed class RequestQueue
 {
     public const int MaxRunning = 128;
 
-    /// <summary>Urgent requests may exceed this, because the <see cref="WriteBatcher"/> and Akka limit them.</summary>
+    /// <summary>
+    /// The limit on the size of waiting requests. Urgent requests may exceed it, because the <see cref="WriteBatcher"/> and Akka already
+    /// limit them.
+    /// </summary>
     public const long MaxWaitingBytes = 512 << 20;
 
     private const long MaxRunningBytes = 4 << 20;
     private const int OverheadBytes = 1 << 10;
 
-    /// <summary>A node that other programs overload is asked again for about ten seconds.</summary>
+    /// <summary>Gives about ten seconds of retries against a node that other applications are overloading.</summary>
     private const int MaxAttempts = 45;
 
     private static readonly TimeSpan s_pauseStep = TimeSpan.FromMilliseconds(10);
@@ -33,6 +41,7 @@ internal sealed class RequestQueue
     private long _runningBytes;
     private long _waitingBytes;
 
+    /// <summary>Returns a view of <paramref name="store"/> whose commands and queries go through this queue.</summary>
     public QuorumStore Open(QuorumStore store, bool isUrgent) => store.Through(inner => new Gateway(this, inner, isUrgent));
 
     private static async Task<CommandResult> RepeatAsync(Func<Task<CommandResult>> send, CancellationToken cancellationToken)
@@ -47,7 +56,7 @@ internal sealed class RequestQueue
             }
             catch (QuorumException e) when (e.Error == QuorumError.Overloaded && attempt < MaxAttempts)
             {
-                // The request had no effect.
+                // A rejected request had no effect, so it is safe to retry.
             }
 
             await Task.Delay(attempt * s_pauseStep, Scheduler.Time, cancellationToken).AnyContext();

@@ -6,8 +6,9 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Journals;
 
 /// <summary>
-/// Lets many callers share one linearizable read of a range. A caller gets only a read that begins after its call, so the answer is as
-/// current as its own would be. Callers must not change the answer.
+/// Coalesces concurrent linearizable reads of one key range, so that many live queries cost a single request. At most one read is in
+/// flight. A caller always waits for a read that starts after its call, which keeps the result linearizable. Callers share the response,
+/// and must not modify it.
 /// </summary>
 internal sealed class SharedRead(QuorumStore store, KeyInterval keys)
 {
@@ -44,7 +45,7 @@ internal sealed class SharedRead(QuorumStore store, KeyInterval keys)
             {
                 callers.SetException(failure);
 
-                // All callers may have left.
+                // Observe the exception, because all callers may have been cancelled.
                 _ = callers.Task.Exception;
             }
         }

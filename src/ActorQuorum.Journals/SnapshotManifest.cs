@@ -4,20 +4,26 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Journals;
 
-/// <summary>The value that makes a snapshot visible. It contains a small snapshot, and points to the chunks of a large one.</summary>
+/// <summary>
+/// The stored value of an Akka.Persistence snapshot. A small snapshot is stored inline. A large one is uploaded in chunks first, and
+/// writing the manifest then makes it visible.
+/// </summary>
 /// <param name="Timestamp">The time in the snapshot's metadata.</param>
-/// <param name="Payload">The snapshot. Its bytes are empty if it has chunks.</param>
-/// <param name="Upload">The id in the keys of the chunks, or null.</param>
+/// <param name="Payload">The serialized snapshot. Its bytes are empty if it is stored in chunks.</param>
+/// <param name="Upload">The ID in the keys of the chunks, or null for an inline snapshot.</param>
 /// <param name="ChunkedBytes">The total size of the chunks.</param>
 internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Guid? Upload = null, int ChunkedBytes = 0)
 {
-    /// <summary>The last stored event in the snapshot's state. Null if no actor of a journal in a quorum has saved it.</summary>
+    /// <summary>
+    /// The last stored event that the snapshot includes, which a recovery compares with the journal. Null unless the snapshot was saved by
+    /// an actor that uses an ActorQuorum journal.
+    /// </summary>
     public EventMark? Basis { get; init; }
 
-    /// <summary>The key prefix of that journal.</summary>
+    /// <summary>The key prefix of the journal that contains <see cref="Basis"/>.</summary>
     public string Journal { get; init; } = "";
 
-    /// <summary>The persistence id if the key has only its hash, and the snapshot has a basis. Otherwise empty.</summary>
+    /// <summary>The persistence ID, if the key contains only its hash and <see cref="Basis"/> is set. Otherwise empty.</summary>
     public string LongId { get; init; } = "";
 
     public static SnapshotManifest Decode(KeyValue entry)

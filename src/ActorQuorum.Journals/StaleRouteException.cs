@@ -2,11 +2,15 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals;
 
-/// <summary>A request was made with an outdated map, or lacked an earlier head. It had no effect, and never reaches the user.</summary>
+/// <summary>
+/// Signals that a journal request was routed with an outdated map (the assignment of slices to clusters), or lacked the persistence ID's
+/// highest sequence number from its previous cluster. The request had no effect, and the journal retries it, so the exception never reaches
+/// the application.
+/// </summary>
 #pragma warning disable CA1032, CA1064 // Only the code of the journal catches it.
 internal sealed class StaleRouteException(AppendResult? result = null) : Exception("The map of the journal has changed.")
 #pragma warning restore CA1032, CA1064
 {
-    /// <summary>The cluster's answer for a record. Null if the router has learned the newer map already.</summary>
+    /// <summary>The cluster's result for the rejected append, or null if the router already has the newer map.</summary>
     public AppendResult? Result => result;
 }

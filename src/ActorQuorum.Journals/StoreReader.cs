@@ -7,15 +7,15 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Journals;
 
-/// <summary>Reads keys linearizably, one at a time or in pages.</summary>
+/// <summary>The journal's helper for linearizable reads of single keys and paged ranges, and for waiting until keys change.</summary>
 /// <param name="store">The store.</param>
-/// <param name="waitsForQuorum">Whether a read is repeated until it is cancelled while the cluster cannot answer.</param>
+/// <param name="waitsForQuorum">Whether to retry a read until it is cancelled while the cluster is temporarily unavailable.</param>
 internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false)
 {
-    /// <summary>A node answers a read of up to 256 keys without starting a thread.</summary>
+    /// <summary>Pages have at most 256 keys, because a node serves a read of that size without starting a thread.</summary>
     private static readonly Pager s_pager = new(MaxKeys: 256, PageBytes: 192 << 10, MaxGrowth: 8) { ReadsAhead = true };
 
-    /// <summary>Replaces the store's own way to read.</summary>
+    /// <summary>Overrides how range requests are sent. Null sends them directly to the store.</summary>
     public Func<RangeRequest, CancellationToken, Task<(RangeResponse Response, long Revision)>>? Send { get; init; }
 
     public static RangeRequest Request(KeyInterval keys, int limit) =>
@@ -58,7 +58,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
         return (await RangeAsync(request, cancellationToken).AnyContext()).Response.Kvs.FirstOrDefault()?.Key;
     }
 
-    /// <summary>Reads the newest state of a range in pages. Each page is requested while the caller handles the previous one.</summary>
+    /// <summary>Reads the latest state of a range in pages, prefetching each page while the caller processes the previous one.</summary>
     public IAsyncEnumerable<IReadOnlyList<KeyValue>> ReadPagesAsync(
         KeyInterval keys, int firstPageKeys, CancellationToken cancellationToken) =>
         ReadPagesAsync(Request(keys, firstPageKeys), cancellationToken);
@@ -78,7 +78,10 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
         await foreach (var _ in WatchAsync(keys, revision, cancellationToken).AnyContext()) return;
     }
 
-    /// <summary>Returns the changes after a revision. The sequence ends if changes were compacted or the cluster cannot answer.</summary>
+    /// <summary>
+    /// Returns the changes after a revision. The sequence ends without an error if the changes were compacted or are too large, or if the
+    /// cluster is unavailable.
+    /// </summary>
     public async IAsyncEnumerable<StoreChanges> WatchAsync(
         KeyInterval keys, long revision, [EnumeratorCancellation] CancellationToken cancellationToken)
     {

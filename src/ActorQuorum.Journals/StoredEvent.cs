@@ -1,12 +1,18 @@
 namespace ActorQuorum.Journals;
 
-/// <summary>A serialized event. <paramref name="Manifest"/> comes from the event adapter.</summary>
+/// <summary>
+/// A serialized Akka.Persistence event with its metadata, as the journal stores it. <paramref name="Manifest"/> is the event adapter's
+/// manifest, while the payload has the serializer's.
+/// </summary>
 internal sealed record StoredEvent(long SequenceNr, long Timestamp, string WriterGuid, string Manifest, string[] Tags, Payload Payload)
 {
-    /// <summary>If set, this stands for all events of a record that cannot be decoded.</summary>
+    /// <summary>If set, this instance is a placeholder for all events of a record that cannot be decoded.</summary>
     public InvalidDataException? Damage { get; private init; }
 
-    /// <summary>The mark of the writer: the 32-bit FNV-1a hash of its guid's UTF-16 units. It is zero only for a damaged event.</summary>
+    /// <summary>
+    /// The fingerprint of the actor incarnation that wrote the event: the 32-bit FNV-1a hash of the UTF-16 code units of its writer GUID.
+    /// It is zero only for a corrupt event.
+    /// </summary>
     public int Writer
     {
         get

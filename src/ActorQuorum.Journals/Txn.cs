@@ -7,12 +7,14 @@ using static ActorQuorum.Etcd.Compare.Types;
 
 namespace ActorQuorum.Journals;
 
-/// <summary>Builds the parts of transactions.</summary>
+/// <summary>Builds the comparisons and operations of the etcd-style transactions that the journal sends.</summary>
 internal static class Txn
 {
     public const int MaxFlatOperations = TxnFields.OperationLimit;
 
-    /// <summary>A nested transaction may use the part of the limit that its parent leaves.</summary>
+    /// <summary>
+    /// The size of each nested transaction. A nested transaction may use only the part of the operation limit that its parent leaves.
+    /// </summary>
     private const int GroupSize = MaxFlatOperations / 2;
 
     public static Compare ModifiedAt(ByteString key, long revision) =>
@@ -27,7 +29,10 @@ internal static class Txn
     public static Compare CreatedAt(ByteString key, long revision) =>
         new() { Key = key, Target = CompareTarget.Create, Result = CompareResult.Equal, CreateRevision = revision };
 
-    /// <summary>Values compare by their bytes, and a record begins with its head. That of an erasure is above all others.</summary>
+    /// <summary>
+    /// Tests that a persistence ID's highest sequence number is at most <paramref name="head"/>. A byte comparison works because the
+    /// <see cref="IdRecord"/> begins with that number. The record of an ID that is being erased compares above all others.
+    /// </summary>
     public static Compare HasHeadTo(ByteString key, long head) =>
         new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Less, Value = Head.Encode(head + 1) };
 

@@ -5,10 +5,16 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Exports;
 
-/// <summary>Checks a repair before its erasure, because an actor can write while an operator edits its export.</summary>
+/// <summary>
+/// Checks that an export file is still complete before its persistence ID is erased. An operator repairs an ID by exporting, editing,
+/// erasing and importing it, and its actor could have written more in the meantime.
+/// </summary>
 internal static class ExportComparison
 {
-    /// <summary>Names something that the id has and the file lacks, or returns null. Payloads may differ.</summary>
+    /// <summary>
+    /// Describes the first stored event, snapshot or delete that the file lacks, or returns null. Payloads are not compared, because the
+    /// operator may have edited them.
+    /// </summary>
     public static async Task<string?> FindMissingAsync(
         JournalRouter router, SlicedSnapshots snapshots, string persistenceId, IEnumerable<ExportItem> file,
         CancellationToken cancellationToken)

@@ -3,33 +3,43 @@ using System.Security.Cryptography;
 
 namespace ActorQuorum.Journals.Exports;
 
-/// <summary>One line of an export.</summary>
+/// <summary>One line of the file that <c>aq journal export</c> writes and <c>aq journal import</c> reads.</summary>
 internal abstract record ExportItem(string PersistenceId)
 {
-    /// <summary>The place in the file that an import reads, from 1.</summary>
+    /// <summary>The 1-based line number in the file that is being imported, for error messages.</summary>
     public int Line { get; init; }
 }
 
+/// <summary>An exported event.</summary>
 internal sealed record ExportedEvent(FoundEvent Found) : ExportItem(Found.PersistenceId)
 {
     public StoredEvent Event => Found.Event;
 
-    /// <summary>The sum of these numbers tells whether somebody has edited the events of an id.</summary>
+    /// <summary>
+    /// A hash of the payload and sequence number. An import compares the sum over a persistence ID's events with
+    /// <see cref="ExportedRecord.Checksum"/> to detect edits.
+    /// </summary>
     public long Checksum => BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(Event.Payload.Bytes)) * ((2 * Event.SequenceNr) + 1);
 }
 
-/// <param name="PersistenceId">The persistence id.</param>
-/// <param name="SequenceNr">The snapshot's number.</param>
-/// <param name="Whole">The snapshot with all its bytes.</param>
+/// <summary>An exported snapshot.</summary>
+/// <param name="PersistenceId">The persistence ID.</param>
+/// <param name="SequenceNr">The snapshot's sequence number.</param>
+/// <param name="Whole">The snapshot with its complete payload, even if it is stored in chunks.</param>
 internal sealed record ExportedSnapshot(string PersistenceId, long SequenceNr, SnapshotManifest Whole) : ExportItem(PersistenceId);
 
-/// <summary>Describes an id's deleted events, which the export lacks.</summary>
-/// <param name="PersistenceId">The persistence id.</param>
+/// <summary>
+/// The closing line of a persistence ID that has snapshots or deleted events. It describes the deleted events, which the export does not
+/// contain.
+/// </summary>
+/// <param name="PersistenceId">The persistence ID.</param>
 /// <param name="Deleted">The last deleted event.</param>
 /// <param name="NeedsSnapshot">Whether a snapshot replaces the deleted events.</param>
-/// <param name="Checksum">The sum of the <see cref="ExportedEvent.Checksum"/> of the id's events.</param>
+/// <param name="Checksum">The sum of <see cref="ExportedEvent.Checksum"/> over the ID's exported events.</param>
 internal sealed record ExportedRecord(string PersistenceId, EventMark Deleted, bool NeedsSnapshot, long Checksum)
     : ExportItem(PersistenceId);
 
-/// <summary>The id has lost events. An import refuses this line, so that nobody stores the rest by mistake.</summary>
+/// <summary>
+/// Reports that a persistence ID has lost events. An import rejects this line, so that nobody imports the incomplete history by mistake.
+/// </summary>
 internal sealed record ExportedLoss(string PersistenceId, string Problem) : ExportItem(PersistenceId);

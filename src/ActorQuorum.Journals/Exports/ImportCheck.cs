@@ -4,7 +4,7 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Exports;
 
-/// <summary>A line of an import's file cannot be stored. Nothing has been imported.</summary>
+/// <summary>Thrown when a line of an import file fails validation, before anything has been imported.</summary>
 #pragma warning disable CA1032, CA1064 // Only the command catches it.
 internal sealed class InvalidLineException(ExportItem item, string problem) : Exception(problem)
 #pragma warning restore CA1032, CA1064
@@ -12,17 +12,17 @@ internal sealed class InvalidLineException(ExportItem item, string problem) : Ex
     public ExportItem Item => item;
 }
 
-/// <summary>The state of one id in the file and in the journal.</summary>
+/// <summary>What an import knows about one persistence ID: its state in the journal, and a summary of its lines in the file.</summary>
 internal sealed class ImportedId(IdPlace place)
 {
     public IdPlace Place => place;
 
-    /// <summary>The highest stored sequence number. It rises during the import.</summary>
+    /// <summary>The highest sequence number in the journal. It rises during the import.</summary>
     public long Head { get; set; } = place.Record.Head;
 
     public int Writer { get; set; } = place.Record.Writer;
 
-    /// <summary>Whether the journal had no events of the id, or only those of an earlier run of this import.</summary>
+    /// <summary>Whether the journal had no events for this ID, or only those from an earlier run of the same import.</summary>
     public bool IsOwn => place.Record.Head == 0 || place.Record.ImportedTo == Highest;
 
     public ExportedRecord? Record { get; set; }
@@ -31,7 +31,9 @@ internal sealed class ImportedId(IdPlace place)
 
     public long Last { get; set; }
 
-    /// <summary>The writer of the file's event that has the number of the last stored one, or zero.</summary>
+    /// <summary>
+    /// The writer fingerprint of the file's event whose sequence number is <see cref="Head"/>, or zero if the file has no such event.
+    /// </summary>
     public int WriterAtHead { get; set; }
 
     public long Checksum { get; set; }
@@ -49,19 +51,26 @@ internal sealed class ImportedId(IdPlace place)
 
     public bool IsEdited => Record is not null && Record.Checksum != Checksum;
 
-    /// <summary>A snapshot would hide the edits of earlier events. So an edited id keeps only the one that it cannot do without.</summary>
+    /// <summary>
+    /// Whether to import the snapshot with this sequence number. A snapshot would hide edits of earlier events, so an edited ID keeps only
+    /// the oldest snapshot that covers its deleted events.
+    /// </summary>
     public bool Keeps(long snapshot) =>
         !IsEdited || (DeletedTo > 0 && snapshot == Snapshots.Where(number => number >= DeletedTo).DefaultIfEmpty(-1).Min());
 }
 
-/// <summary>Compares a whole file with a journal, before an import stores anything.</summary>
+/// <summary>
+/// The validation pass of <see cref="JournalImport"/>: compares the whole file with the journal before anything is stored. Each persistence
+/// ID's events must be in order, must equal those that are already stored, and must continue the stored history.
+/// </summary>
 internal sealed class ImportCheck(ChainReader reader)
 {
     public Dictionary<string, ImportedId> Ids { get; } = [];
 
-    /// <summary>The persistence IDs and tags of the events that the journal lacks. Every event also has the tag null.</summary>
+    /// <summary>The persistence IDs and tags of the events that the import would add. Each event is also listed with a null tag.</summary>
     public HashSet<(string Id, string? Tag)> NewTags { get; } = [];
 
+    /// <summary>Validates the next page of lines.</summary>
     /// <exception cref="InvalidLineException">A line cannot be stored.</exception>
     public async Task AddAsync(List<ExportItem> page, CancellationToken cancellationToken)
     {
@@ -80,7 +89,8 @@ internal sealed class ImportCheck(ChainReader reader)
         await Task.WhenAll(comparing).AnyContext();
     }
 
-    /// <exception cref="InvalidLineException">The file does not continue an id where the journal ends it.</exception>
+    /// <summary>Runs the checks that need the whole file.</summary>
+    /// <exception cref="InvalidLineException">The file's events for a persistence ID do not continue its stored events.</exception>
     public async Task FinishAsync(CancellationToken cancellationToken)
     {
         foreach (var id in Ids.Values.Where(id => id.Head > 0 && id.Highest > id.Head))
@@ -92,7 +102,7 @@ internal sealed class ImportCheck(ChainReader reader)
                     line, $"would leave a gap, because the journal ends at event {id.Head}. Import the earlier events too");
             }
 
-            // A delete has overtaken the export. Only a new id gets the record that puts a snapshot in the place of those events.
+            // Events were deleted while the export ran. A snapshot can replace them only for an ID that is new to the journal.
             if (id.ContinuedTo < id.DeletedTo)
             {
                 throw new InvalidLineException(
@@ -104,7 +114,10 @@ internal sealed class ImportCheck(ChainReader reader)
         }
     }
 
-    /// <summary>A file with only the later events does not name their predecessor, so it is trusted.</summary>
+    /// <summary>
+    /// Whether the file's history includes the last stored event. A file with only later events does not identify their predecessor, so it
+    /// is trusted.
+    /// </summary>
     private async Task<bool> ContinuesAsync(ImportedId id, CancellationToken cancellationToken)
     {
         var writer = id.WriterAtHead == 0 && id.DeletedTo == id.Head ? id.Record!.Deleted.Writer : id.WriterAtHead;

@@ -11,9 +11,19 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Exports;
 
 /// <summary>
-/// Reads all that the actors of a journal would recover, while they run. The events come first, in the order of their offsets. Then each
-/// id gets the events that it has stored since, its snapshots and its record. It holds each persistence id in memory.
+/// Implements <c>aq journal export</c>: reads everything that the journal's actors would recover, while those actors keep running.
 /// </summary>
+/// <remarks>
+/// The export is not taken at a single revision, so it makes each persistence ID consistent separately, keeping a small state per ID in
+/// memory:
+/// <list type="number">
+/// <item>Export the events of all IDs in offset order.</item>
+/// <item>Add the IDs that this scan has not seen, such as those with only snapshots.</item>
+/// <item>For each ID, export the events written since the scan, its snapshots, and a closing line that describes its deleted events.</item>
+/// <item>Read the ID's record (its highest sequence number and delete state) again. Repeat the previous step if a concurrent delete or a
+/// move to another cluster has interfered, and fail if an erasure or a restore has replaced the ID's history.</item>
+/// </list>
+/// </remarks>
 internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapshots)
 {
     private const int IdsAtOnce = 16;
@@ -23,7 +33,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     private readonly ChainReader _reader = new(router, isUrgent: false);
     private readonly Dictionary<string, Progress> _ids = [];
 
-    /// <summary>The ids whose recovery fails, so that it will fail after an import too.</summary>
+    /// <summary>
+    /// The reason for each persistence ID that cannot be recovered, and therefore will not be recoverable after an import either.
+    /// </summary>
     public ConcurrentDictionary<string, string> Problems { get; } = [];
 
     public async IAsyncEnumerable<ExportItem> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken)
@@ -75,7 +87,10 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         return listed.Select(next => next.Manifest.LongId).FirstOrDefault(text => text.Length > 0);
     }
 
-    /// <summary>A restored cluster can have events in its index that are no longer the id's.</summary>
+    /// <summary>
+    /// Determines which cluster holds which of the ID's sequence numbers, because a restored cluster's index can list events that are no
+    /// longer part of the ID's history.
+    /// </summary>
     private async Task BeginAsync(string persistenceId, Progress progress, CancellationToken cancellationToken)
     {
         var place = await FindAsync(persistenceId, cancellationToken).AnyContext();
@@ -90,7 +105,10 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         return place.Record.IsErasing ? throw Fail(persistenceId, RecordErrors.Erasing()) : place;
     }
 
-    /// <summary>If the actor deletes events or snapshots during the reads, they begin again after the last exported event.</summary>
+    /// <summary>
+    /// Exports the rest of one persistence ID. If its actor deletes events or snapshots meanwhile, the reads start again after the last
+    /// exported event.
+    /// </summary>
     private async IAsyncEnumerable<ExportItem> FinishAsync(
         string persistenceId, Progress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -100,7 +118,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             var record = place.Record;
             var isSameLife = await _reader.HasAsync(place, progress.Last, cancellationToken).AnyContext();
 
-            // After an erasure, the index can have given the first events from one life, and the last ones from the next.
+            // If the ID was erased and reused during the scan, the first and last exported events can be from different histories.
             if (isSameLife && progress.FirstWriter != progress.Last.Writer)
                 isSameLife = await _reader.HasAsync(place, new(progress.First, progress.FirstWriter), cancellationToken).AnyContext();
             if (isSameLife) isSameLife = await _reader.HasAsync(place, progress.SnapshotBasis, cancellationToken).AnyContext();
@@ -117,7 +135,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             var later = await FindAsync(persistenceId, cancellationToken).AnyContext();
             var hasBegunAgain = later.Part.Name == place.Part.Name && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
 
-            // In another cluster, only the writer of the last event shows a new life.
+            // Revisions of different clusters are not comparable, so after a move only the last event's writer reveals an erasure.
             var hasOtherEnd = later.Part != place.Part && later.Record.Writer != record.Writer
                 && progress.Last.SequenceNr == record.Head && progress.Last.Writer != record.Writer && record.Writer != 0;
             if (hasBegunAgain || hasOtherEnd || later.Record.Head < record.Head) throw Fail(persistenceId, RecordErrors.Changed());
@@ -128,7 +146,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
                 record = record with { NeedsSnapshot = false };
             }
 
-            // A snapshot can have state that no event has. So an actor that is replacing its snapshots must not end with none.
+            // A snapshot can hold state that no event has, so an actor that is replacing its snapshots must not be exported without any.
             var isSaving = progress.HasMissedSnapshot || (progress.HasPassedSnapshot && later.Record != record);
             var mayHaveSnapshot = later.Record != record || (progress.HasMissedSnapshot && attempt < MaxAttempts);
             var hasMoved = later.Part.Name != place.Part.Name;
@@ -150,7 +168,10 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             ? DeleteNotes.FindLossAsync(place, snapshots.Router.Current, cancellationToken)
             : DeleteNotes.FindMovedLossAsync(place, Math.Max(progress.NewestSnapshot, 0), snapshots.Router.Current, cancellationToken);
 
-    /// <summary>A restore can bring back an event that was deleted when the export passed it, and lose the snapshot in its place.</summary>
+    /// <summary>
+    /// Whether an event that the scan found deleted exists again. A restore can bring the event back, and lose the snapshot that replaced
+    /// it.
+    /// </summary>
     private async Task<bool> HasReturnedAsync(IdPlace place, EventChain chain, long sequenceNr, CancellationToken cancellationToken)
     {
         if (sequenceNr <= place.Record.DeletedTo) return false;
@@ -164,6 +185,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         Stretches = chain.Stretches.ConvertAll(next => next with { First = Math.Max(next.First, sequenceNr + 1) }),
     };
 
+    /// <summary>
+    /// Returns the closing line of a persistence ID, which describes its deleted or lost events, or null if it needs none.
+    /// </summary>
     private ExportItem? Describe(string persistenceId, IdRecord record, EventChain chain, Progress progress)
     {
         if (chain.Problem is { } problem)
@@ -177,7 +201,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         if (record.NeedsSnapshot && progress.NewestSnapshot < record.DeletedTo)
             Problems[persistenceId] = RecordErrors.MissingSnapshot(record.DeletedTo).Message;
 
-        // Earlier releases delete without saying so in the record.
+        // Older releases delete events without noting that in the record.
         var missingTo = progress.GetMissingTo(record);
         if (missingTo > record.DeletedTo)
             return new ExportedRecord(persistenceId, new(missingTo, 0), progress.NewestSnapshot >= missingTo, progress.Checksum);
@@ -185,7 +209,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         return new ExportedRecord(persistenceId, new(record.DeletedTo, record.DeletedWriter), record.NeedsSnapshot, progress.Checksum);
     }
 
-    /// <summary>Leaves out those that are newer than the record, or were made from other events.</summary>
+    /// <summary>
+    /// Returns the snapshots that are not exported yet, except those that are newer than the record or belong to a different history.
+    /// </summary>
     private async IAsyncEnumerable<ExportedSnapshot> ReadSnapshotsAsync(
         string persistenceId, IdPlace place, Progress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -208,7 +234,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         }
     }
 
-    /// <summary>The exported part of one id.</summary>
+    /// <summary>What has been exported of one persistence ID so far.</summary>
     private sealed class Progress
     {
         public List<(int Cluster, long First, long Last)>? Stretches { get; set; }
@@ -219,22 +245,28 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 
         public EventMark Last { get; private set; }
 
-        /// <summary>The last event in the exported snapshots. If all events are deleted, only it tells the lives of an id apart.</summary>
+        /// <summary>
+        /// The last event that the exported snapshots include. If all events are deleted, it is the only way to detect that the ID was
+        /// erased and reused.
+        /// </summary>
         public EventMark SnapshotBasis { get; set; }
 
         public long Checksum { get; private set; }
 
         public List<long> Snapshots => field ??= [];
 
-        /// <summary>Whether the actor has deleted or replaced a snapshot between its listing and its reading.</summary>
+        /// <summary>Whether a listed snapshot was deleted or replaced before it could be read.</summary>
         public bool HasMissedSnapshot { get; set; }
 
-        /// <summary>Whether a snapshot was newer than the record.</summary>
+        /// <summary>Whether a snapshot was skipped because it is newer than the record that was read.</summary>
         public bool HasPassedSnapshot { get; set; }
 
         public long NewestSnapshot => Snapshots.DefaultIfEmpty(-1).Max();
 
-        /// <summary>The last missing event. A restore can bring back earlier ones that were deleted with it.</summary>
+        /// <summary>
+        /// Returns the sequence number up to which the export lacks events. It can exceed the record's deleted range, because a restore can
+        /// bring back events that were deleted earlier.
+        /// </summary>
         public long GetMissingTo(IdRecord record) =>
             First == 0 || (Last.SequenceNr < record.Head && NewestSnapshot >= record.Head) ? record.Head : First - 1;
 

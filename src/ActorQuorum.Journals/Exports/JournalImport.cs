@@ -11,12 +11,21 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Exports;
 
 /// <summary>
-/// Adds what a journal lacks of a file. It reads the file up to three times, and stores nothing until all of it is checked. A new id
-/// first gets a record that says how far it must reach, so its actor cannot recover from half an import.
-/// It holds each persistence id in memory.
+/// Implements <c>aq journal import</c>: adds the events and snapshots of an export file that the journal does not have yet, so an
+/// interrupted import can simply be run again.
 /// </summary>
+/// <remarks>
+/// It reads the file up to three times, and keeps a small state per persistence ID in memory:
+/// <list type="number">
+/// <item>Validate the whole file with <see cref="ImportCheck"/>.</item>
+/// <item>Stop the projections that could process an imported event twice, and flag those that would miss deleted events.</item>
+/// <item>Give each new ID a record with the sequence number that the import must reach, so that its actor cannot recover from a partial
+/// import.</item>
+/// <item>Write the events, and then the snapshots.</item>
+/// </list>
+/// </remarks>
 /// <param name="router">The journal.</param>
-/// <param name="snapshots">Its snapshot store.</param>
+/// <param name="snapshots">The journal's snapshot store.</param>
 /// <param name="read">Reads the file from its start.</param>
 internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapshots, Func<IEnumerable<ExportItem>> read)
 {
@@ -27,34 +36,43 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
 
     private readonly ChainReader _reader = new(router, isUrgent: false) { ToleratesHoles = true };
 
-    /// <summary>No actor has this mark. So one that has kept running cannot take edited events for its own.</summary>
+    /// <summary>
+    /// A random writer fingerprint for the imported events, so that an actor that has kept running cannot mistake edited events for its
+    /// own.
+    /// </summary>
     private readonly int _writer = (int)(Scheduler.NewId() | 1);
 
     private Dictionary<string, ImportedId> _ids = [];
 
-    /// <summary>The file's name in errors.</summary>
+    /// <summary>The name of the file, for error messages.</summary>
     public string Source { get; init; } = "the file";
 
     public long Imported { get; private set; }
 
-    /// <summary>The events that the journal has already, or has deleted.</summary>
+    /// <summary>The number of events that were skipped because the journal already has them, or has deleted them.</summary>
     public long Skipped { get; private set; }
 
     public long Snapshots { get; private set; }
 
-    /// <summary>The ids that lack events at their start or between two lines, and a snapshot in their place.</summary>
+    /// <summary>
+    /// The persistence IDs with a gap between two events, or whose first events are missing without a snapshot that replaces them.
+    /// </summary>
     public List<string> IncompleteIds { get; } = [];
 
-    /// <summary>The projections that wait for a decision, because they may have had some of the events.</summary>
+    /// <summary>
+    /// The projections that were stopped until an operator decides how to continue, because they may already have processed some of the
+    /// events.
+    /// </summary>
     public List<string> StoppedProjections { get; private set; } = [];
 
-    /// <summary>The projections that can lack deleted events of the imported ids.</summary>
+    /// <summary>The projections that may have missed deleted events of the imported persistence IDs.</summary>
     public List<string> IncompleteProjections { get; private set; } = [];
 
-    /// <summary>The ids with snapshots whose events were edited in the file.</summary>
+    /// <summary>The persistence IDs that have snapshots, and whose events were edited in the file.</summary>
     public IEnumerable<string> EditedIds => _ids.Where(id => id.Value.IsEdited && id.Value.Snapshots.Count > 0).Select(id => id.Key);
 
-    /// <exception cref="InvalidLineException">A line cannot be stored, so nothing was.</exception>
+    /// <summary>Validates and imports the file.</summary>
+    /// <exception cref="InvalidLineException">A line is invalid, and nothing was stored.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var check = new ImportCheck(_reader);
@@ -68,7 +86,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         await check.FinishAsync(cancellationToken).AnyContext();
         _ids = check.Ids;
 
-        // Each cluster knows the projections. Without any, the import needs only the clusters of its ids.
+        // Every cluster lists the projections, so ask one that the import needs anyway. If there are none, no other cluster is needed.
         if (_ids.Values.FirstOrDefault(id => id.Last > id.Head) is { } growing
             && await Registration.ListNamesAsync(growing.Place.Part, cancellationToken).AnyContext() is [_, ..])
         {
@@ -132,7 +150,10 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         yield return page;
     }
 
-    /// <summary>A cluster without records takes only the events and the snapshots.</summary>
+    /// <summary>
+    /// Creates the record that marks a new persistence ID as being imported. A cluster below the feature level of such records gets only
+    /// the events and snapshots.
+    /// </summary>
     private async Task BeginAsync(string persistenceId, ImportedId id, CancellationToken cancellationToken)
     {
         var name = KeyName.Of(persistenceId);
@@ -176,7 +197,10 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         Skipped += page.Count - writes.Count;
     }
 
-    /// <summary>Returns the number of stored snapshots. An id with other events gets only those that its events confirm.</summary>
+    /// <summary>
+    /// Saves the snapshots of one persistence ID, and returns how many were stored. An ID that already had other events gets only the
+    /// snapshots that match those events.
+    /// </summary>
     private async Task<int> SaveAsync(IEnumerable<ExportedSnapshot> own, CancellationToken cancellationToken)
     {
         var count = 0;
@@ -193,7 +217,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             var isStored = stored.Exists(listed => listed.Manifest.Timestamp == whole.Timestamp);
             if (isStored || !id.Keeps(sequenceNr) || !(id.IsOwn || isConfirmed)) continue;
 
-            // Without events, all snapshots have one number, so an older one would replace the actor's state.
+            // All snapshots of an actor without events have sequence number zero, so an older one would overwrite its current state.
             var hasNewer = stored.Exists(listed => listed.Manifest.Timestamp > whole.Timestamp);
             if (sequenceNr == 0 && hasNewer)
             {
@@ -204,7 +228,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
 
             if (hasNewer && !id.IsEdited) continue;
 
-            // An earlier import of the same length can have had other events.
+            // An earlier import with the same number of events may have stored different ones.
             if (!id.IsEdited && id.Place.Record.Head > 0 && whole.Basis is { } made && made.SequenceNr <= id.Highest
                 && !await _reader.HasAsync(place, made, cancellationToken).AnyContext())
                 continue;

@@ -5,20 +5,22 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Growth;
 
 /// <summary>
-/// Tells a restored cluster that replaces its original from a copy beside it. Both have the same map, and it leads to the clusters of the
-/// original. So only the addresses can tell, and what the operator has named.
+/// Prevents an operator from accepting a restored cluster into a multi-cluster journal when it is only a copy whose original still runs. A
+/// copy has the original's map (the list of the journal's clusters), so accepting it would modify the original's clusters. Only the
+/// endpoints and the clusters that the operator has named can distinguish a copy from a replacement.
 /// </summary>
 internal static class CopyCheck
 {
-    /// <param name="router">A router that takes any map.</param>
+    /// <summary>Throws unless the restored cluster is evidently a replacement for its original.</summary>
+    /// <param name="router">A router that also follows the map of a restored cluster.</param>
     /// <param name="view">The newest map of all clusters.</param>
     /// <param name="accepted">The name of the cluster that is being accepted.</param>
-    /// <param name="isDeclared">Whether the operator has said in another way that this is a replacement.</param>
-    /// <param name="cancellationToken">Stops the check.</param>
+    /// <param name="isDeclared">Whether the caller already knows that the cluster is a replacement, for example from new endpoints.</param>
+    /// <param name="cancellationToken">Cancels the check.</param>
     public static async Task RequireNoCopyAsync(
         JournalRouter router, JournalView view, string accepted, bool isDeclared, CancellationToken cancellationToken)
     {
-        // The newest map would let a replaced cluster serve again.
+        // Fail if another cluster has been replaced, because giving it the newest map would let it serve again.
         foreach (var other in view.Parts.Where(part => part.Name != accepted))
         {
             var share = await router.LearnAsync(other, cancellationToken).AnyContext();
@@ -35,7 +37,7 @@ internal static class CopyCheck
             + "For a copy, use `aq journal restore --copy`");
     }
 
-    /// <summary>Whether a cluster has a share, and is neither restored nor replaced.</summary>
+    /// <summary>Whether a cluster has a slice assignment in the journal, and has been neither restored nor replaced.</summary>
     public static async Task<bool> IsServingAsync(JournalPart part, CancellationToken cancellationToken)
     {
         var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
@@ -43,7 +45,10 @@ internal static class CopyCheck
         return share?.RaftId == part.GetRaftId(found) && !await part.Replacement.IsReplacedAsync(share, cancellationToken).AnyContext();
     }
 
-    /// <summary>Whether a named cluster serves the journal, or is where the map expects it. Throws if its original serves.</summary>
+    /// <summary>
+    /// Whether a cluster that the operator has named serves the journal, or is at the endpoints in the map. Throws if its original still
+    /// serves at those endpoints.
+    /// </summary>
     private static async Task<bool> BelongsAsync(JournalRouter router, JournalPart part, CancellationToken cancellationToken)
     {
         if (await IsServingAsync(part, cancellationToken).AnyContext()) return true;
@@ -57,7 +62,7 @@ internal static class CopyCheck
         }
         catch (QuorumException e) when (e.Error != QuorumError.Refused)
         {
-            // It has stopped, as far as this machine can tell.
+            // The original is unreachable, so assume that it has stopped.
             return false;
         }
 

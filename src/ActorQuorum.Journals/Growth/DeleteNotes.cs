@@ -7,14 +7,18 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Growth;
 
-/// <summary>
-/// An actor deletes old events and snapshots because it has newer ones. If those are in another cluster, a restore can lose them and leave
-/// the delete in force. So both clusters get a <see cref="DeleteNote"/> first, and a recovery can see that one of the two is lost.
-/// From feature level 10, the records of the id say that instead. Notes remain for earlier clusters, and for what earlier programs delete.
-/// </summary>
+/// <summary>Detects data loss when a restore from backup undoes half of a delete that spans two clusters.</summary>
+/// <remarks>
+/// <para>An actor deletes old events and snapshots because it has newer ones. If its persistence ID has moved, the newer data is in the
+/// current owner and the deleted data was in a former one, so restoring the current owner loses both. To detect that, a
+/// <see cref="DeleteNote"/> is written to the owner before the delete, and its revision is stored in the former cluster. A recovery fails
+/// if the owner's marker is missing or older than that revision.</para>
+/// <para>From feature level 10, the <see cref="IdRecord"/>s of both clusters serve this purpose. Markers remain for clusters below that
+/// level, and for deletes by older releases.</para>
+/// </remarks>
 internal static class DeleteNotes
 {
-    /// <summary>Call this before a delete in a cluster that has sealed the id's slice.</summary>
+    /// <summary>Writes both markers. Call this before deleting in a cluster that no longer owns the persistence ID's slice.</summary>
     public static async Task WriteAsync(JournalView view, JournalPart former, KeyName id, CancellationToken cancellationToken)
     {
         var owner = view.GetOwner(id);
@@ -23,7 +27,7 @@ internal static class DeleteNotes
         await SendAsync(former, note with { Revision = revision }, cancellationToken).AnyContext();
     }
 
-    /// <summary>Returns an error if a cluster has lost the state that a delete in an earlier one has relied on.</summary>
+    /// <summary>Returns an error if a cluster has lost the data that justified a delete in a former owner, and otherwise null.</summary>
     public static async Task<QuorumException?> FindLossAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
     {
         foreach (var former in view.GetChain(id).Skip(1))
@@ -32,7 +36,7 @@ internal static class DeleteNotes
             if ((await new StoreReader(former.Urgent).GetAsync(key, cancellationToken).AnyContext()).Entry is not { } stored) continue;
             var (cluster, revision) = DeleteNote.Decode(stored);
 
-            // A note of a cluster that the view lacks is newer than the recovery.
+            // A marker that names a cluster unknown to this view was written after the recovery began.
             if (revision == 0 || cluster < 0 || cluster >= view.Parts.Length) continue;
             var later = view.Parts[(int)cluster];
             var (own, _) = await new StoreReader(later.Urgent).GetAsync(key, cancellationToken).AnyContext();
@@ -42,14 +46,14 @@ internal static class DeleteNotes
         return null;
     }
 
-    /// <summary>Also asks a snapshot store with a prefix of its own, which has the notes of its deletes.</summary>
+    /// <summary>Like the other overload, but also checks a snapshot store with a separate key prefix, which has its own markers.</summary>
     public static async Task<QuorumException?> FindLossAsync(IdPlace place, JournalView? snapshots, CancellationToken cancellationToken) =>
         await FindLossAsync(place.View, place.Id, cancellationToken).AnyContext()
         ?? (HasOwnPrefix(snapshots, place) ? await FindSnapshotLossAsync(place, snapshots, cancellationToken).AnyContext() : null);
 
     /// <summary>
-    /// Does the same for an earlier release's delete that a move has copied into the record. The move sees neither the new owner's
-    /// snapshots nor those under another prefix, so that record can lack its need for one.
+    /// Checks for a lost snapshot when a delete by an older release was copied into the record during a move. The move sees neither the new
+    /// owner's snapshots nor those under another key prefix, so the record may wrongly say that no snapshot is needed.
     /// </summary>
     public static async Task<QuorumException?> FindMovedLossAsync(
         IdPlace place, long snapshotAt, JournalView? snapshots, CancellationToken cancellationToken)
@@ -60,7 +64,7 @@ internal static class DeleteNotes
         if (await FindLossAsync(place, snapshots, cancellationToken).AnyContext() is { } loss) return loss;
         if (record.Earlier is not { } earlier) return null;
 
-        // The move has also stored the delete where it found it. A restore from before that can have lost the snapshot.
+        // The move also recorded the delete in the former cluster. If that entry is gone, a restore may have lost the snapshot too.
         foreach (var former in view.GetChain(id).Skip(1))
         {
             var (stored, _) = await new StoreReader(former.Urgent).GetAsync(former.Keys.Head(id), cancellationToken).AnyContext();
@@ -72,7 +76,10 @@ internal static class DeleteNotes
         return RecordErrors.MissingSnapshot(record.DeletedTo);
     }
 
-    /// <summary>A restore can bring back an erased life. If only the snapshot store has left that cluster, the events come alone.</summary>
+    /// <summary>
+    /// Checks the markers of a separate snapshot store. It also detects a restore that has brought back an erased persistence ID in a
+    /// cluster that the snapshot store no longer reads, because the events would then be recovered without their snapshot.
+    /// </summary>
     private static async Task<QuorumException?> FindSnapshotLossAsync(IdPlace place, JournalView view, CancellationToken cancellationToken)
     {
         var id = place.Id;

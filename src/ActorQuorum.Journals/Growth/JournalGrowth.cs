@@ -4,25 +4,41 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Growth;
 
-/// <summary>
-/// Adds a cluster to a journal, and takes a restored one back (docs/internals/journal-clusters.md). Each step follows from the newest
-/// map alone. So the work can stop anywhere, and several processes can do it at once.
-/// </summary>
+/// <summary>Reconfigures a multi-cluster journal: adds a cluster, or accepts a restored cluster back.</summary>
+/// <remarks>
+/// <para>Persistence IDs are hashed into slices. Each cluster stores a copy of the versioned map that assigns slices to clusters, and its
+/// share, which lists the slices it accepts writes for. A slice moves without its events: as in Delos (Balakrishnan et al., 2020), the old
+/// cluster seals it and the new one continues it. Adding a cluster takes these steps:</para>
+/// <list type="number">
+/// <item>Join: the new cluster gets a share without slices.</item>
+/// <item>Plan: the first cluster commits a map with the new cluster and the planned moves.</item>
+/// <item>Seal: the source of each move stops accepting writes for the moved slices.</item>
+/// <item>Settle: <see cref="RecordMover"/> copies each persistence ID's record to the new owner.</item>
+/// </list>
+/// <para>Each step is derived from the newest map alone, so the work can be interrupted at any point, and several processes can run it
+/// concurrently.</para>
+/// </remarks>
 internal sealed class JournalGrowth(JournalRouter router)
 {
     /// <summary>The endpoints that a new map records for the first cluster.</summary>
     public string FirstEndpoints { get; init; } = "";
 
-    /// <summary>Whether this process has got the map from a cluster that served the journal.</summary>
+    /// <summary>
+    /// Whether this process obtained the map from a cluster that was serving the journal, so that a restored cluster cannot be a mere copy.
+    /// </summary>
     public bool KnowsOriginal { get; init; }
 
     private JournalView View => router.Current!;
 
-    /// <summary>Returns the map in which the cluster has all its slices, and the records of their ids.</summary>
+    /// <summary>
+    /// Adds a cluster, and returns the map once the cluster owns its slices and has the records of their persistence IDs.
+    /// </summary>
     /// <param name="name">The new cluster's name.</param>
-    /// <param name="endpoints">Its endpoints for programs that do not name it. They can be empty.</param>
-    /// <param name="relieves">The cluster that hands over all its slices, or null for an even share of all.</param>
-    /// <param name="cancellationToken">Stops the work.</param>
+    /// <param name="endpoints">
+    /// The endpoints to record in the map, for applications that do not configure this cluster. May be empty.
+    /// </param>
+    /// <param name="relieves">The cluster whose slices all move to the new one, or null to take an even share from every cluster.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public async Task<JournalMap> AddAsync(string name, string endpoints, string? relieves, CancellationToken cancellationToken)
     {
         if (!PersistenceKeys.IsName(name)) throw Refuse($"'{name}' is not a valid cluster name: {PersistenceKeys.NameRule}");
@@ -40,15 +56,15 @@ internal sealed class JournalGrowth(JournalRouter router)
         throw JournalRouter.TooManyChanges();
     }
 
-    /// <summary>Lets a restored or empty cluster serve its slices again. It first gets all seals that it has lost.</summary>
+    /// <summary>Lets a restored or emptied cluster serve its slices again, after giving it the seals that it has lost.</summary>
     /// <param name="name">The cluster's name.</param>
     /// <param name="endpoints">Its new endpoints, or null.</param>
-    /// <param name="cancellationToken">Stops the work.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public async Task<JournalMap> AcceptAsync(string name, string? endpoints, CancellationToken cancellationToken)
     {
         RequireShort(endpoints ?? "");
 
-        // Any cluster can be the only one that knows of a seal.
+        // Read the map of every cluster, because any one of them may be the only one that knows of a seal.
         var (view, failures) = await router.SurveyAsync(part => router.LearnAsync(part, cancellationToken), cancellationToken).AnyContext();
         if (Array.Find(failures, failure => failure is not null) is { } failed) throw failed;
         var map = view.Map
@@ -60,7 +76,7 @@ internal sealed class JournalGrowth(JournalRouter router)
         if (await router.LearnAsync(view.Parts[number], cancellationToken).AnyContext() is null)
             throw ClusterErrors.ForeignData(view.Parts[number]);
 
-        // Running programs can know of a seal that no cluster has kept. It must be made again before the cluster takes writes.
+        // A running application may know of a seal that no cluster has kept, so seal all planned moves before accepting writes.
         await FinishMovesAsync(cancellationToken).AnyContext();
         if (endpoints is not null && View.Map is { NextMove: null } settled && settled.Clusters[number].Endpoints != endpoints)
             await DecideAsync(View.Parts[0], MapStep.Update, settled.WithEndpoints(number, endpoints), cancellationToken).AnyContext();
@@ -84,7 +100,10 @@ internal sealed class JournalGrowth(JournalRouter router)
 
     private static long NewId() => (long)(Scheduler.NewId() | 1);
 
-    /// <summary>Takes the next step before the moves. It checks the new cluster before it changes anything.</summary>
+    /// <summary>
+    /// Validates the new cluster, and then performs the next missing step: creating the map, joining the new cluster, or planning the
+    /// moves.
+    /// </summary>
     private async Task PlanAsync(JournalMap? stored, JournalCluster wanted, string? relieves, CancellationToken cancellationToken)
     {
         var map = stored ?? JournalMap.Create(new(NewId(), JournalMap.FirstName, FirstEndpoints));
@@ -103,7 +122,7 @@ internal sealed class JournalGrowth(JournalRouter router)
             throw Refuse($"the endpoints of '{wanted.Name}' lead to cluster '{map.Clusters[known].Name}'. Start a new cluster for it");
         if (stored is null)
         {
-            // This changes nothing, but it needs the same feature level and permission as the later steps.
+            // This update changes nothing, but fails early if the feature level or the permissions are insufficient for the later steps.
             await added.ChangeAsync(MapStep.Update, map, cancellationToken).AnyContext();
             await router.Open(map.Clusters[0]).ChangeAsync(MapStep.Join, map, cancellationToken).AnyContext();
         }
@@ -113,7 +132,7 @@ internal sealed class JournalGrowth(JournalRouter router)
         }
         else
         {
-            // An interrupted run may have given it its share before a leap.
+            // An interrupted run may have joined the cluster before the map's version leapt ahead. Update it, or it would look replaced.
             if (map.Version - share.Version >= ReplacementCheck.Leap)
                 await router.Open(wanted with { Id = share.Id }).ChangeAsync(MapStep.Update, map, cancellationToken).AnyContext();
             await Registration.CopyAllAsync(View.Parts[0], router.Open(wanted with { Id = share.Id }), cancellationToken).AnyContext();
@@ -122,7 +141,10 @@ internal sealed class JournalGrowth(JournalRouter router)
         }
     }
 
-    /// <summary>Leaves the former cluster two leaps behind. An emptied first cluster cannot decide them until its own turn.</summary>
+    /// <summary>
+    /// Fences the replaced cluster by advancing the map's version in two large leaps, so that it is recognized as outdated if it ever
+    /// returns. If the first cluster was emptied too, it cannot commit the leaps until it has been accepted itself.
+    /// </summary>
     private async Task OutdateFormerAsync(CancellationToken cancellationToken)
     {
         var map = await SpreadAsync(cancellationToken).AnyContext();
@@ -138,7 +160,7 @@ internal sealed class JournalGrowth(JournalRouter router)
     {
         while (View is { Map.NextMove: { } move } view)
         {
-            // The plan must outlast a restore of the source, so that the seal can be made again.
+            // Store the plan in the destination first, so that the seal can be repeated after a restore of the source.
             await view.Parts[move.To].ChangeAsync(MapStep.Update, view.Map, cancellationToken).AnyContext();
             await DecideAsync(view.Parts[move.From], MapStep.Seal, view.Map, cancellationToken).AnyContext();
             if (View == view) throw Refuse($"cluster '{view.Parts[move.From].Name}' has not sealed its slices. Run the command again");
@@ -146,7 +168,10 @@ internal sealed class JournalGrowth(JournalRouter router)
         }
     }
 
-    /// <summary>Sends a step, and adopts the map that the cluster has afterwards. Another process may have been faster.</summary>
+    /// <summary>
+    /// Sends a step to the cluster that commits it, and adopts that cluster's resulting map, which may be the result of a concurrent
+    /// process.
+    /// </summary>
     private async Task DecideAsync(JournalPart part, MapStep step, JournalMap map, CancellationToken cancellationToken)
     {
         await part.ChangeAsync(step, map, cancellationToken).AnyContext();

@@ -9,17 +9,19 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Journals.Growth;
 
 /// <summary>
-/// Turns the restored backups of all clusters into a journal of its own. The new map follows from its arguments alone, so each cluster can
-/// be restored on another machine, and none needs to reach the others.
+/// Turns the restored backups of a multi-cluster journal into an independent journal, for <c>aq journal restore</c>, by giving each cluster
+/// a new ID and new endpoints. The IDs are a hash of the arguments, so each cluster can be restored on a different machine without
+/// contacting the others.
 /// </summary>
 internal static class JournalSeparation
 {
+    /// <summary>Detaches one restored cluster from its original journal.</summary>
     /// <param name="store">One restored cluster.</param>
-    /// <param name="keys">The journal.</param>
+    /// <param name="keys">The journal's key layout.</param>
     /// <param name="endpoints">The new endpoints of each cluster, by its name.</param>
-    /// <param name="backup">Tells this backup from others of the journal.</param>
-    /// <param name="cancellationToken">Stops the work.</param>
-    /// <returns>False if the cluster is below the feature level of records.</returns>
+    /// <param name="backup">Text that distinguishes this backup from other backups of the journal.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
+    /// <returns>False if the cluster's feature level is too low for this command.</returns>
     public static async Task<bool> TrySeparateAsync(
         QuorumStore store, PersistenceKeys keys, IReadOnlyDictionary<string, string> endpoints, string backup,
         CancellationToken cancellationToken)

@@ -4,10 +4,14 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Growth;
 
-/// <summary>Asks all clusters of a journal whether they can serve it.</summary>
+/// <summary>
+/// Polls all clusters of a journal, and reports for each one how many slices (hash partitions of the persistence IDs) it owns and whether
+/// it can serve them.
+/// </summary>
 internal static class JournalSurvey
 {
-    /// <exception cref="QuorumException">The map cannot be found.</exception>
+    /// <summary>Returns the status of each cluster, waiting up to <paramref name="timeout"/> for each request.</summary>
+    /// <exception cref="QuorumException">The journal's list of clusters cannot be read.</exception>
     public static async Task<List<JournalClusterStatus>> RunAsync(
         JournalRouter router, TimeSpan timeout, CancellationToken cancellationToken)
     {

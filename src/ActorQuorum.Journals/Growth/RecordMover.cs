@@ -7,9 +7,19 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Growth;
 
 /// <summary>
-/// Copies the records of ids to the cluster that has taken their slices, while the actors run. When all have arrived, the move has
-/// <i>settled</i>: an id without a record is new, and no former cluster is asked for it. Several processes can do this at once.
+/// Completes the move of slices (hash partitions of the persistence IDs) to another cluster, by copying each ID's <see cref="IdRecord"/> to
+/// the new owner while the actors keep running. The record holds the highest sequence number and the delete state. Events stay where they
+/// are.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>List the IDs of the moved slices that have a record or snapshots in a former owner.</item>
+/// <item>Copy each record, adding which clusters hold the ID's earlier events and snapshots.</item>
+/// <item>Mark the slices as settled in the new owner. From then on, an ID without a record is known to be new, and no former owner is
+/// consulted for it.</item>
+/// </list>
+/// Several processes can do this concurrently.
+/// </remarks>
 internal sealed class RecordMover(JournalRouter router)
 {
     private const int PageIds = 256;
@@ -18,10 +28,16 @@ internal sealed class RecordMover(JournalRouter router)
     private static readonly TimeSpan s_firstCheck = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromMinutes(2);
 
-    /// <summary>Whether a write waits for the copy. It is then urgent, and spares the former cluster, which may be full.</summary>
+    /// <summary>
+    /// Whether a write is waiting for the copy. The reads are then urgent, and unnecessary writes to the former cluster are skipped because
+    /// it may be full.
+    /// </summary>
     public bool IsForWrite { get; init; }
 
-    /// <summary>Finishes what an interrupted command, an earlier release or a restore has left. One cluster gets no request.</summary>
+    /// <summary>
+    /// Periodically settles the slices that an interrupted command, an older release or a restore has left unsettled. It sends no requests
+    /// for a journal on a single cluster.
+    /// </summary>
     public async Task KeepSettledAsync(CancellationToken stop)
     {
         var pauses = new Backoff(s_firstCheck, s_checkPeriod);
@@ -30,12 +46,14 @@ internal sealed class RecordMover(JournalRouter router)
             await pauses.PauseAsync(stop).AnyContext();
             if (stop.IsCancellationRequested) return;
 
-            // The actors report the errors of a cluster themselves.
+            // Ignore failures, because the actors report a cluster's errors themselves.
             if (router.Current?.Map is not null) await SettleAsync(stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    /// <summary>Settles each cluster, unless it or one of its former clusters is below the feature level of records.</summary>
+    /// <summary>
+    /// Settles the slices of every cluster, except where the owner or a former owner is below the feature level that introduced records.
+    /// </summary>
     public async Task SettleAsync(CancellationToken cancellationToken)
     {
         var view = await router.GetViewAsync(cancellationToken).AnyContext();
@@ -43,14 +61,16 @@ internal sealed class RecordMover(JournalRouter router)
         for (var cluster = 0; cluster < view.Map?.Clusters.Length; cluster++) await SettleAsync(cluster, cancellationToken).AnyContext();
     }
 
-    /// <summary>Makes sure that no copy of the id's record is still under way.</summary>
+    /// <summary>Settles the owner of a persistence ID's slice, so that no late copy of the ID's record can arrive afterwards.</summary>
     public async Task SettleSliceAsync(KeyName id, CancellationToken cancellationToken)
     {
         var view = await router.GetViewAsync(cancellationToken).AnyContext();
         if (view.GetChain(id) is [var owner, _, ..]) await SettleAsync(view.Parts.IndexOf(owner), cancellationToken).AnyContext();
     }
 
-    /// <summary>Copies the record of one id. Returns false if a cluster is below the feature level of records.</summary>
+    /// <summary>
+    /// Copies the record of one persistence ID to its owner. Returns false if a cluster is below the feature level that introduced records.
+    /// </summary>
     public async Task<bool> TryMoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
     {
         var (place, snapshotClusters, newestSnapshot) = await FindInFormersAsync(view, id, cancellationToken).AnyContext();
@@ -59,7 +79,7 @@ internal sealed class RecordMover(JournalRouter router)
             ? await DescribeAsync(place, newestSnapshot, cancellationToken).AnyContext()
             : ("", place?.Record ?? IdRecord.None);
 
-        // Store the findings in the former cluster too, so that they outlast a restore of the owner.
+        // Record the detected deletes in the former cluster too, so that they survive a restore of the owner.
         if (place is { Record.IsErasing: false } && (!IsForWrite || record.DeletedTo != place.Record.DeletedTo))
         {
             var found = new IdDelete(id, place.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };
@@ -72,7 +92,9 @@ internal sealed class RecordMover(JournalRouter router)
         return await view.GetOwner(id).TryChangeAsync(arrival, cancellationToken).AnyContext() is not null;
     }
 
-    /// <summary>Adds the earlier deletes to the record of an id that was continued before its record arrived.</summary>
+    /// <summary>
+    /// Adds the earlier deletes to the record of a persistence ID that wrote to its new owner before its record was copied there.
+    /// </summary>
     public async Task<IdPlace> CompleteAsync(IdPlace place, CancellationToken cancellationToken)
     {
         var (view, part, id, record) = place;
@@ -120,7 +142,9 @@ internal sealed class RecordMover(JournalRouter router)
         await former.TryChangeAsync(new Settlement(Version: -1, RaftId: 0), cancellationToken).AnyContext() is null
         && await ListIdsAsync(view, former, slices, cancellationToken).AnyAsync(ids => ids.Length > 0, cancellationToken).AnyContext();
 
-    /// <summary>A damaged id must not keep all others unsettled. Its record says that its erasure is due.</summary>
+    /// <summary>
+    /// Copies one record. A corrupt persistence ID must not keep all others unsettled, so it gets a record that requires it to be erased.
+    /// </summary>
     private async Task<bool> MoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
     {
         try
@@ -134,7 +158,9 @@ internal sealed class RecordMover(JournalRouter router)
         }
     }
 
-    /// <summary>Returns the ids with a record, and then those with snapshots.</summary>
+    /// <summary>
+    /// Lists, in batches, the persistence IDs that have a record in a former owner, and then those that have snapshots there.
+    /// </summary>
     private async IAsyncEnumerable<KeyName[]> ListIdsAsync(
         JournalView view, JournalPart former, HashSet<int> slices, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -179,7 +205,9 @@ internal sealed class RecordMover(JournalRouter router)
         return (place, clusters, newest);
     }
 
-    /// <summary>Returns the record for the next cluster. Earlier releases have not recorded their deletes, so it looks for them.</summary>
+    /// <summary>
+    /// Builds the record for the new owner. Older releases did not record their deletes, so these are derived from the first stored event.
+    /// </summary>
     private async Task<(string PersistenceId, IdRecord Record)> DescribeAsync(
         IdPlace place, long newestSnapshot, CancellationToken cancellationToken)
     {
@@ -189,12 +217,13 @@ internal sealed class RecordMover(JournalRouter router)
         var persistenceId = id.Text ?? (listed is null ? "" : new PackedReader(listed).Text());
         if (record.IsSnapshotBeside)
         {
-            // The snapshot stays behind. If it is gone, a note tells whether a newer one has replaced it since the seal.
+            // The snapshot stays in the former cluster. If it is gone, a delete marker shows that a newer one has replaced it since the
+            // move.
             var (note, _) = await reader.GetAsync(part.Keys.Note(id), cancellationToken).AnyContext();
             record = record with { IsSnapshotBeside = false, NeedsSnapshot = newestSnapshot >= record.DeletedTo || note is not null };
         }
 
-        // A cluster without records has only a note of its deletes, and a restore can have lost their snapshot.
+        // A cluster without records has only markers for its deletes, and a restore may have lost the snapshot that justified them.
         if (record is { DeletedTo: > 0, NeedsSnapshot: false }
             && await DeleteNotes.FindLossAsync(view, id, cancellationToken).AnyContext() is not null)
             record = record with { NeedsSnapshot = true };

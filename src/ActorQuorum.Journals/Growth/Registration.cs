@@ -8,7 +8,7 @@ using ActorQuorum.StateMachine.Appends.Slots;
 
 namespace ActorQuorum.Journals.Growth;
 
-/// <summary>Why a projection must not work. The numbers are stored.</summary>
+/// <summary>Why a projection is stopped. The numeric values are stored, and must not change.</summary>
 internal enum Halt
 {
     None = 0,
@@ -17,7 +17,9 @@ internal enum Halt
     Removed = 3,
 }
 
-/// <summary>Why a read model may be wrong although its projection keeps running. The numbers are stored.</summary>
+/// <summary>
+/// Why a read model may be wrong although its projection keeps running. The numeric values are stored, and must not change.
+/// </summary>
 [Flags]
 internal enum Defects
 {
@@ -27,61 +29,78 @@ internal enum Defects
     PossiblyRepeatedEvents = 4,
 }
 
-/// <summary>An erased event whose only copy is in a running batch, with the lease of the process that runs the batch.</summary>
+/// <summary>
+/// An erased event whose only remaining copy is in a batch that a projection is processing, with the lease of the process that runs the
+/// batch.
+/// </summary>
 internal readonly record struct ErasedInBatch(long Lease, long Offset);
 
 /// <summary>
-/// One cluster's knowledge of a projection. The offsets can be in a store that no tool reaches. So the programs copy their position here,
-/// and an operator leaves an <i>order</i> here, which they carry out.
+/// The state that one cluster of a journal stores about a projection (a handler that builds a read model from the events), updated by
+/// compare-and-swap.
 /// </summary>
+/// <remarks>
+/// A projection's offsets can be in an external store that the operator's tools cannot reach, so this key is the channel between them. The
+/// application reports its position and errors here. An operator leaves an order here (a command such as resuming from another position),
+/// which the application carries out. The slot tells the cluster which deleted events to retain until the projection has processed them.
+/// </remarks>
 internal sealed record Registration(JournalPart Part, string Name, ProjectionSlot Slot)
 {
     private const int MaxAttempts = 100;
 
     public Halt Halt { get; init; }
 
-    /// <summary>The programs' last report: their error, and whether no worker runs.</summary>
+    /// <summary>The error that the application last reported, or empty.</summary>
     public string Problem { get; init; } = "";
 
-    /// <inheritdoc cref="Problem"/>
+    /// <summary>Whether the application last reported that none of the projection's workers is running.</summary>
     public bool IsIdle { get; init; }
 
-    /// <summary>The random id of the last order.</summary>
+    /// <summary>The random ID of the operator's last order.</summary>
     public long Order { get; init; }
 
-    /// <summary>The Raft cluster that has taken that order, or zero once it is carried out.</summary>
+    /// <summary>The Raft cluster ID under which the last order was stored, or zero once the order has been carried out.</summary>
     public long OrderedIn { get; init; }
 
-    /// <summary>The order's position. Without one, the projection continues.</summary>
+    /// <summary>The position that the order moves the projection to, or null to continue from the current one.</summary>
     public JournalPosition? Target { get; init; }
 
-    /// <summary>The <see cref="SlotAccount.Losses"/> at the last order, or -1 for a gap that an import has found.</summary>
+    /// <summary>The value of <see cref="SlotAccount.Losses"/> at the last order, or -1 if an import has found a gap.</summary>
     public long AcceptedLosses { get; init; }
 
-    /// <summary>The Raft cluster in which the view has begun, or zero, and the <see cref="SlotAccount.Erasures"/> at that time.</summary>
+    /// <summary>
+    /// The Raft cluster ID (or zero) and the value of <see cref="SlotAccount.Erasures"/> when the read model was started.
+    /// </summary>
     public (long RaftId, long Erasures) Begun { get; init; }
 
-    /// <summary>The offsets of the events that the handler does not get.</summary>
+    /// <summary>The offsets of the events that are skipped instead of being passed to the handler.</summary>
     public IReadOnlyList<long> Skipped { get; init; } = [];
 
-    /// <summary>The Raft cluster that stores the offsets. Zero until a program reports, and after a removal.</summary>
+    /// <summary>
+    /// The ID of the Raft cluster that stores the offsets. It is zero until the application reports, and after the projection is removed.
+    /// </summary>
     public long OffsetsIn { get; init; }
 
-    /// <summary>Rises before and after an erasure deletes copies that the projection needs. A new position resets it.</summary>
+    /// <summary>
+    /// Incremented before and after an erasure deletes retained events that the projection still needs. Setting a new position resets it.
+    /// </summary>
     public long CopyErasures { get; init; }
 
-    /// <summary>They stay until an operator rebuilds or accepts the read model.</summary>
+    /// <summary>The known defects, which remain until an operator rebuilds or accepts the read model.</summary>
     public Defects Defects { get; init; }
 
-    /// <summary>Each becomes <see cref="Defects.MissedErasedEvents"/> if its lease ends before the batch is committed.</summary>
+    /// <summary>
+    /// The erased events in running batches. Each causes <see cref="Defects.MissedErasedEvents"/> if its lease expires before the batch is
+    /// committed.
+    /// </summary>
     public IReadOnlyList<ErasedInBatch> ErasedInBatches { get; init; } = [];
 
     public SlotAccount Account { get; private init; }
 
-    /// <summary>Zero if the projection is not registered.</summary>
+    /// <summary>The revision at which the registration was last modified, or zero if the projection is not registered.</summary>
     public long ModifiedAt { get; private init; }
 
-    /// <summary>The Raft cluster that has answered.</summary>
+    /// <summary>The ID of the Raft cluster that this registration was read from.</summary>
     public long RaftId { get; private init; }
 
     public SlotKeys Keys => new(Part.Keys, KeyName.Of(Name));
@@ -90,12 +109,18 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
 
     public bool HasOrder => OrderedIn != 0;
 
-    /// <summary>A stop clears the problem. So a problem after it comes from a running program, which waits for a worker.</summary>
+    /// <summary>
+    /// Whether a worker may still be running. Stopping a projection clears <see cref="Problem"/>, so a later problem comes from a running
+    /// application that is still waiting for a worker to stop.
+    /// </summary>
     public bool MayBeWorking => Exists && !IsIdle && !HasOrder && (Halt == Halt.None || Problem.Length > 0);
 
     public bool HasGap => Account.Losses > AcceptedLosses;
 
-    /// <summary>Whether the view can have events that the journal has forgotten, so that an import can bring them again.</summary>
+    /// <summary>
+    /// Whether the read model may contain events that the journal has lost to a restore or an erasure, so that an import could deliver them
+    /// again.
+    /// </summary>
     public bool MayHaveForgotten => Begun != (RaftId, Account.Erasures);
 
     public static Task<Registration> ReadAsync(JournalPart part, string name, CancellationToken cancellationToken) =>
@@ -133,7 +158,7 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
             }
             catch (InvalidDataException)
             {
-                // Its projection reports the corruption.
+                // Skip it. The affected projection reports the corruption itself.
             }
         }
 
@@ -152,7 +177,10 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         throw new QuorumException(QuorumError.Overloaded, $"concurrent changes keep conflicting on the projection '{name}'. Try again");
     }
 
-    /// <summary>Lets a new cluster keep deleted events from its first one on, also for the projections that are down.</summary>
+    /// <summary>
+    /// Copies all registrations to a new cluster, so that it retains deleted events from the start, even for projections that are not
+    /// running.
+    /// </summary>
     public static async Task CopyAllAsync(JournalPart from, JournalPart to, CancellationToken cancellationToken)
     {
         foreach (var name in await ListNamesAsync(from, cancellationToken).AnyContext())
@@ -168,14 +196,17 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
         }
     }
 
-    /// <summary>Forgets erased events whose batches have ended, and records a defect unless those batches were committed.</summary>
+    /// <summary>Removes the erased events whose batches have ended, and records a defect unless those batches were committed.</summary>
     public Registration Settle(Func<ErasedInBatch, bool> hasEnded, bool isCommitted) => this with
     {
         ErasedInBatches = [.. ErasedInBatches.Where(erased => !hasEnded(erased))],
         Defects = !isCommitted && ErasedInBatches.Any(hasEnded) ? Defects | Defects.MissedErasedEvents : Defects,
     };
 
-    /// <summary>Returns false if somebody else has changed the registration since it was read. An equal one is not sent.</summary>
+    /// <summary>
+    /// Stores <paramref name="next"/> with compare-and-swap, unless it is unchanged. Returns false if the registration was modified since
+    /// it was read.
+    /// </summary>
     public async Task<bool> TryReplaceAsync(Registration next, CancellationToken cancellationToken)
     {
         var value = next.Encode();

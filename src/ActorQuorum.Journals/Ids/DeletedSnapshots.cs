@@ -1,9 +1,14 @@
 namespace ActorQuorum.Journals.Ids;
 
-/// <summary>The snapshots that this process has deleted without their actors. Those must not take the loss for a restore.</summary>
+/// <summary>
+/// Remembers the snapshots that this process has deleted for callers other than their actors, so that a running actor does not mistake its
+/// missing snapshot for data lost in a restore.
+/// </summary>
 internal sealed class DeletedSnapshots
 {
-    /// <summary>The actor of a forgotten one cannot delete events until it has saved another snapshot.</summary>
+    /// <summary>
+    /// The set is cleared at this size. An actor whose deleted snapshot is forgotten cannot delete events until it saves a new snapshot.
+    /// </summary>
     private const int MaxCount = 100_000;
 
     private readonly HashSet<(string PersistenceId, long SequenceNr, long CreatedAt)> _deleted = [];

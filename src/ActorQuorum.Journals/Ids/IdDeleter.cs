@@ -8,12 +8,23 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Ids;
 
 /// <summary>
-/// Deletes the first events of an id. Its record says so first, and whether a snapshot replaces them. A former cluster records the same,
-/// so that a recovery notices if a restore of the owner has lost the delete, and with it the snapshot.
+/// Implements Akka's <c>DeleteMessages</c>: deletes the events of a persistence ID up to a sequence number, in every cluster that holds
+/// some of them.
 /// </summary>
+/// <remarks>
+/// The delete must be recorded before events disappear, so that a recovery fails instead of producing a wrong state if a restore later
+/// loses the snapshot that replaced them:
+/// <list type="number">
+/// <item>Record the delete, and whether a snapshot replaces the events, in the <see cref="IdRecord"/> of the cluster that owns the
+/// ID.</item>
+/// <item>In each former owner, record the same (or write a delete marker if it has no records), and delete its events.</item>
+/// <item>Delete the owner's events.</item>
+/// </list>
+/// If only the owner has events, the record is updated in the same command that deletes them.
+/// </remarks>
 /// <param name="router">The journal.</param>
-/// <param name="persistenceId">The persistence id.</param>
-/// <param name="actor">The actor that deletes, or null for a tool.</param>
+/// <param name="persistenceId">The persistence ID.</param>
+/// <param name="actor">The actor that requested the delete, or null for a tool.</param>
 internal sealed class IdDeleter(JournalRouter router, string persistenceId, Incarnation? actor)
 {
     private readonly KeyName _id = KeyName.Of(persistenceId);
@@ -55,7 +66,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         var isRecorded = formers.Count > 0 && place.IsAtOwner && await TrySendAsync(place.Part, step, cancellationToken).AnyContext();
         foreach (var (part, record, _, last) in formers)
         {
-            // An owner that cannot record the delete copies this record later, so it must ask only for a snapshot that exists.
+            // An owner that cannot record the delete copies this record later, so require a snapshot only if one exists.
             var needsSnapshot = isRecorded || step.NeedsSnapshot;
             var inFormer = new IdDelete(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = needsSnapshot };
             if (inFormer.To == to) inFormer = inFormer with { Writer = step.Writer };
@@ -71,7 +82,9 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
     }
 
-    /// <summary>The record keeps the writer of the last deleted event. Without it, a snapshot of an erased life would fit there.</summary>
+    /// <summary>
+    /// Finds the writer of the last deleted event, which the record keeps so that a snapshot from before an erasure cannot pass as a match.
+    /// </summary>
     private async Task<int> FindWriterAsync(IdPlace place, long to, CancellationToken cancellationToken)
     {
         if (actor?.FindBasis(to) is { Writer: not 0 } basis && basis.SequenceNr == to) return basis.Writer;
@@ -96,7 +109,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         if (!isRecorded) await TrySendAsync(part, step, cancellationToken).AnyContext();
     }
 
-    /// <summary>Returns false if the cluster has no records.</summary>
+    /// <summary>Sends a delete step. Returns false if the cluster is below the feature level that introduced records.</summary>
     private async Task<bool> TrySendAsync(JournalPart part, IdDelete step, CancellationToken cancellationToken)
     {
         var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();
@@ -106,7 +119,10 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         throw new StaleRouteException();
     }
 
-    /// <summary>The actor may have deleted or replaced the snapshot since this delete began.</summary>
+    /// <summary>
+    /// Verifies that the snapshot still exists. If the actor itself has deleted or replaced it since this delete began, the delete is
+    /// retried.
+    /// </summary>
     private async Task RequireAsync(KnownSnapshot snapshot, CancellationToken cancellationToken)
     {
         try
@@ -119,7 +135,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         }
     }
 
-    /// <summary>Returns false if the cluster has nothing to delete.</summary>
+    /// <summary>Writes the delete markers for a former owner. Returns false if that cluster has nothing to delete.</summary>
     private async Task<bool> TryNoteAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
     {
         var oldest = await new StoreReader(former.Other).FindFirstAsync(router.Keys.Records(_id, 0), cancellationToken).AnyContext();

@@ -9,10 +9,17 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Ids;
 
-/// <summary>
-/// Removes a persistence id from all clusters. Its record says first that an erasure is under way, and goes last. So after an interruption,
-/// the id neither recovers nor writes until the erasure has run again.
-/// </summary>
+/// <summary>Implements <c>aq journal erase</c>: removes every trace of a persistence ID from all clusters of a journal.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Wait for the projections that still need the ID's events.</item>
+/// <item>Mark the ID's <see cref="IdRecord"/> as being erased in each cluster, starting with the owner.</item>
+/// <item>Delete the snapshots, events, index entries and finally the record in each cluster, ending with the owner.</item>
+/// <item>Optionally, wait until every member has purged the bytes from its files.</item>
+/// </list>
+/// Because the owner's record is marked first and deleted last, an interrupted erasure leaves an ID that can neither recover nor write
+/// until it is erased again.
+/// </remarks>
 internal sealed class IdEraser(JournalRouter router, string persistenceId)
 {
     private static readonly TimeSpan s_pollPause = TimeSpan.FromMilliseconds(500);
@@ -26,14 +33,15 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// <summary>The snapshot store, if it has its own key prefix.</summary>
     public JournalRouter? Snapshots { get; init; }
 
-    /// <summary>Deletes the snapshots in another kind of store, while the id cannot recover.</summary>
+    /// <summary>Deletes the snapshots in a third-party snapshot store. It is called while the persistence ID cannot recover.</summary>
     public Func<Task>? EraseElsewhereAsync { get; init; }
 
-    /// <summary>Gets a cluster's name and the members that it waits for, whenever those change.</summary>
+    /// <summary>Called with a cluster's name and the members that have not purged their files yet, whenever that list changes.</summary>
     public Action<string, IReadOnlyList<string>>? OnWaiting { get; init; }
 
-    /// <param name="waitsForFiles">Whether to wait until no member has the bytes in its files.</param>
-    /// <param name="cancellationToken">Stops the work.</param>
+    /// <summary>Erases the persistence ID, and returns what was removed.</summary>
+    /// <param name="waitsForFiles">Whether to wait until no member has the data in its files.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public async Task<ErasedId> EraseAsync(bool waitsForFiles, CancellationToken cancellationToken)
     {
         var parts = await router.RunAsync(view => EraseBothAsync(view, waitsForFiles, cancellationToken), cancellationToken).AnyContext();
@@ -49,7 +57,9 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     private static QuorumException IsRunning(string change) =>
         new(QuorumError.Refused, $"the ID has {change} during the erasure. Stop its actor and any other erasure, and erase it again");
 
-    /// <summary>A damaged value must not keep the rest from being erased. Its chunks cannot be found any more.</summary>
+    /// <summary>
+    /// Returns the upload ID of a snapshot's chunks. A corrupt value yields null, so that its chunks stay but the rest is still erased.
+    /// </summary>
     private static Guid? FindUpload(KeyValue stored, bool isMarker)
     {
         try
@@ -62,10 +72,13 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         }
     }
 
-    /// <summary>If the map changes, both are repeated, because the id may have begun again and saved a snapshot.</summary>
+    /// <summary>
+    /// Erases the snapshot store and the journal. If slices move meanwhile, both are erased again, because the ID may have been reused and
+    /// saved a snapshot.
+    /// </summary>
     private async Task<List<JournalPart>> EraseBothAsync(JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
     {
-        // Mark only once. A second mark could hit a new life, whose snapshots would then stay.
+        // Mark the records only once. A second marking could hit a reused ID, whose new snapshots would then be left behind.
         var marked = await BeginAsync(view, cancellationToken).AnyContext();
         if (Snapshots is not { } store) return await EraseAsync(view, marked, searchesIndexes, cancellationToken).AnyContext();
         var eraser = new IdEraser(store, persistenceId);
@@ -75,7 +88,9 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         return [.. await EraseAsync(view, marked, searchesIndexes, cancellationToken).AnyContext(), .. parts];
     }
 
-    /// <summary>Marks the records, the owner's first. Returns the clusters that are marked.</summary>
+    /// <summary>
+    /// Marks the records as being erased, starting with the owner's. Returns the clusters whose feature level supports the marking.
+    /// </summary>
     private async Task<HashSet<JournalPart>> BeginAsync(JournalView view, CancellationToken cancellationToken)
     {
         var chain = view.GetChain(_id);
@@ -90,7 +105,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         return marked;
     }
 
-    /// <summary>The oldest cluster goes first, so that the owner's mark covers all steps.</summary>
+    /// <summary>Erases the oldest cluster first, so that the owner's marked record blocks the ID until the last step.</summary>
     private async Task<List<JournalPart>> EraseAsync(
         JournalView view, HashSet<JournalPart> marked, bool searchesIndexes, CancellationToken cancellationToken)
     {
@@ -117,7 +132,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
             }
             catch (QuorumException e) when (e.IsTemporary || e.Error == QuorumError.OutcomeUnknown)
             {
-                // Both commands can be repeated.
+                // Both commands are idempotent, so retry.
             }
 
             await Task.Delay(s_pollPause, Scheduler.Time, cancellationToken).AnyContext();
@@ -143,7 +158,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused && record.Head is not null)
         {
-            // If the record is gone, a concurrent erasure has finished first. That one may not have searched the indexes.
+            // If the record is gone, a concurrent erasure finished first. Erase again, because it may not have searched the indexes.
             record = await ReadAsync().AnyContext();
             if (record.Head is not null) throw;
             await EraseAsync(part, record, isMarked, searchesIndexes, cancellationToken).AnyContext();
@@ -170,7 +185,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         }
         catch (InvalidDataException)
         {
-            // Only the indexes can tell the tags of a damaged record.
+            // The tags of a corrupt record are unknown, so its index entries can be found only by a full search.
             searchesIndexes = true;
         }
 

@@ -6,14 +6,21 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Ids;
 
-/// <summary>Reads the events of an actor after its snapshot. It fails unless both together give a state that the id really had.</summary>
+/// <summary>
+/// Replays a persistent actor's events after its snapshot, and verifies that together they form a state that the persistence ID really had.
+/// </summary>
+/// <remarks>
+/// An erasure, a restore from backup or an unfinished import can leave a snapshot and events that do not belong together. The recovery
+/// therefore fails if the snapshot that replaced deleted events is missing, if the snapshot's last event differs from the stored one, or if
+/// the ID's <see cref="IdRecord"/> shows that its history changed during the replay.
+/// </remarks>
 internal sealed class IdRecovery
 {
     private readonly ChainReader _reader;
     private readonly IdPlace _place;
     private readonly Incarnation _actor;
 
-    /// <summary>The snapshot's last event, if the replay must still compare it.</summary>
+    /// <summary>The snapshot's last event, while the replay still has to compare it with the stored event.</summary>
     private EventMark? _unchecked;
 
     private IdRecovery(ChainReader reader, IdPlace place, Incarnation actor)
@@ -25,7 +32,9 @@ internal sealed class IdRecovery
 
     public long Head => _place.Record.Head;
 
-    /// <summary>Reads the record. The actor must have loaded its snapshot.</summary>
+    /// <summary>
+    /// Reads the persistence ID's record, and checks the snapshot against it. The actor must already have loaded its snapshot.
+    /// </summary>
     public static async Task<IdRecovery> BeginAsync(JournalRouter router, Incarnation actor, CancellationToken cancellationToken)
     {
         var reader = new ChainReader(router, isUrgent: true) { SnapshotAt = actor.Snapshot?.SequenceNr ?? 0 };
@@ -35,7 +44,10 @@ internal sealed class IdRecovery
         return recovery.Begin(router);
     }
 
-    /// <summary>Returns the events between two inclusive bounds. The last step can still fail.</summary>
+    /// <summary>
+    /// Returns the events between two inclusive sequence numbers. The enumeration can still fail after the last page, when the final checks
+    /// run.
+    /// </summary>
     public async IAsyncEnumerable<List<StoredEvent>> ReplayAsync(
         long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -62,7 +74,8 @@ internal sealed class IdRecovery
 
         if (first > to) yield break;
 
-        // Events without a gap that end with the record's writer are its events. Any others may have changed during the reads.
+        // Contiguous events that end with the record's writer are known to match the record. Otherwise, read the record again to check that
+        // the history has not changed during the replay.
         var isProven = !hasGap && last.SequenceNr == to && (to < record.Head || record.Writer == last.Writer);
         if (!isProven || _unchecked is not null)
         {
@@ -97,17 +110,19 @@ internal sealed class IdRecovery
         if (loss is not null) throw loss;
         if (snapshot?.Basis is not { } basis) return;
 
-        // The program has changed to a new journal, and has kept its snapshots.
+        // The application has switched to a new journal, but has kept its snapshot store.
         if (record.Head == 0 && snapshot.Journal != _place.Part.Keys.Prefix) return;
 
-        // A replay that follows anyway reads the event without a further request.
+        // If events are replayed anyway, the replay compares the snapshot's last event without an extra request.
         var isReplayed = snapshot.SequenceNr < record.Head && basis.SequenceNr > (record.Earlier?.Head ?? 0);
         if (basis.IsIn(record) is null && isReplayed) _unchecked = basis;
         else if (!await _reader.HasAsync(_place, basis, cancellationToken).AnyContext())
             throw RecordErrors.ForeignSnapshot(snapshot.SequenceNr);
     }
 
-    /// <summary>An earlier release deletes events without saying so in the record.</summary>
+    /// <summary>
+    /// Checks the delete markers when the first events are missing, because older releases delete events without updating the record.
+    /// </summary>
     private async Task CheckNotesAsync(long start, CancellationToken cancellationToken)
     {
         var chain = await _reader.FindChainAsync(_place, start, start, cancellationToken).AnyContext();

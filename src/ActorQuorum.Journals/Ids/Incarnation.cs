@@ -7,8 +7,9 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Ids;
 
 /// <summary>
-/// The basis of one running actor's state, from its recovery until it stops. Each write, snapshot and delete is checked against
-/// that. So an actor that outlives an erasure or a restore cannot mix its state with the stored one. Any thread can use this class.
+/// Tracks which events and snapshot one running persistent actor has built its state from, between its recovery and its stop. The journal
+/// and snapshot plugins check each write, snapshot and delete against it, so that an actor that outlives an erasure or a restore from
+/// backup cannot mix its state with a different stored history. Any thread can use this class.
 /// </summary>
 internal sealed class Incarnation(string persistenceId)
 {
@@ -18,16 +19,16 @@ internal sealed class Incarnation(string persistenceId)
 
     public string PersistenceId => persistenceId;
 
-    /// <summary>Null until the actor has begun to recover from a journal in a quorum.</summary>
+    /// <summary>The journal that the actor recovers from. Null until it begins to recover from an ActorQuorum journal.</summary>
     public JournalRouter? Journal { get; private set; }
 
-    /// <summary>Whether the actor has asked for its latest snapshot, so that it would have got any.</summary>
+    /// <summary>Whether the actor has requested its latest snapshot, so that having none means that none exists.</summary>
     public bool HasSoughtSnapshot { get; set; }
 
-    /// <summary>The clusters of the snapshot store, once the actor has asked it.</summary>
+    /// <summary>The clusters of the snapshot store, once the actor has queried it.</summary>
     public JournalView? SnapshotView { get; set; }
 
-    /// <summary>The snapshot that the actor has loaded or saved last, unless this process has deleted it.</summary>
+    /// <summary>The snapshot that the actor last loaded or saved, or null if this process has deleted it.</summary>
     public KnownSnapshot? Snapshot
     {
         get => field is { } known && known.Deleted?.Contains(persistenceId, known) != true ? known : null;
@@ -40,18 +41,21 @@ internal sealed class Incarnation(string persistenceId)
     {
         _tip = new(record.Head, record.Writer);
 
-        // No replay names the writer of a deleted event. A snapshot without that mark would fit any later life of the id.
+        // A deleted event is not replayed, so take its writer from the record. Without a writer, a snapshot would also match a later
+        // history of the same persistence ID.
         _recovered = new(record.Head, record.DeletedTo == record.Head ? record.DeletedWriter : 0);
         Journal = journal;
     }
 
-    /// <summary>The recovery has found out who has written the last event.</summary>
+    /// <summary>Records the writer of the last recovered event, once the replay or the snapshot has revealed it.</summary>
     public void OnReplayed(EventMark last)
     {
         if (last.SequenceNr == _recovered.SequenceNr && last.Writer != 0) _recovered = last;
     }
 
-    /// <summary>Stores a record, unless another writer has followed this actor. Its previous write must have completed.</summary>
+    /// <summary>
+    /// Appends events, unless another writer has appended since this actor's last event. The previous write must have completed.
+    /// </summary>
     public async Task WriteAsync(SlicedWriter writer, RecordWrite write)
     {
         write.KnownWriter = _tip.Writer;
@@ -60,7 +64,10 @@ internal sealed class Incarnation(string persistenceId)
         _tip = new(write.LastSequenceNr, write.Writer);
     }
 
-    /// <summary>Returns the last stored event in the state of a sequence number. A rejected write uses up numbers.</summary>
+    /// <summary>
+    /// Returns the last stored event that the actor's state at <paramref name="sequenceNr"/> includes. Its number can be lower, because
+    /// rejected writes consume sequence numbers.
+    /// </summary>
     public EventMark FindBasis(long sequenceNr)
     {
         var head = Math.Min(sequenceNr, _tip.Head);
@@ -68,13 +75,13 @@ internal sealed class Incarnation(string persistenceId)
         return head == _recovered.SequenceNr ? _recovered : new(head, Writer: 0);
     }
 
-    /// <summary>Reads the record, and throws unless the stored events are still those of this actor.</summary>
+    /// <summary>Reads the persistence ID's record, and throws unless the stored events are still the ones that this actor knows.</summary>
     public async Task<IdPlace> RequireCurrentAsync(JournalView? view, CancellationToken cancellationToken) =>
         (await RequireAsync(view, mayBeContinued: false, cancellationToken).AnyContext()).Place;
 
     /// <summary>
-    /// Does the same, but also accepts a writer that has continued this actor's events. An actor that deletes its events and its snapshots
-    /// can stop before they are gone, and both deletes must still happen. They must end at the returned sequence number.
+    /// Like <see cref="RequireCurrentAsync"/>, but also accepts that a later incarnation has continued this actor's events, because an
+    /// actor can request deletes and stop before they run. The delete must not go beyond the returned sequence number.
     /// </summary>
     public Task<(IdPlace Place, long Limit)> RequireForDeleteAsync(JournalView? view, CancellationToken cancellationToken) =>
         RequireAsync(view, mayBeContinued: true, cancellationToken);
@@ -82,7 +89,7 @@ internal sealed class Incarnation(string persistenceId)
     private async Task<(IdPlace Place, long Limit)> RequireAsync(
         JournalView? view, bool mayBeContinued, CancellationToken cancellationToken)
     {
-        // A write of the actor can complete during the read.
+        // Capture the last known event first, because one of the actor's writes can complete during the read.
         var known = _tip;
         var id = KeyName.Of(persistenceId);
         var place = await (view is null

@@ -8,17 +8,22 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Ids;
 
 /// <summary>
-/// Reads all index keys of a cluster, and deletes the entries of an erased id that no record leads to. It also renames the shared keys
-/// that deletes below feature level 9 have left with the name of a deleted entry, whatever its id. That id may have been erased earlier.
+/// Scans all journal indexes of a cluster during an erasure, and deletes the erased persistence ID's orphaned entries, which no event
+/// record points to.
 /// </summary>
+/// <remarks>
+/// One index key can hold the entries of several IDs, and is named after one of them. Deletes below feature level 9 could leave a key named
+/// after a deleted entry, so the scan also renames all such keys, because they may reveal an ID that was erased earlier.
+/// </remarks>
 internal sealed class IndexSearch(JournalPart part, KeyName erased)
 {
     private const int FirstPageKeys = 32;
 
     private readonly PersistenceKeys _keys = part.Keys;
 
-    /// <param name="revision">Later entries stay, because the id can begin again.</param>
-    /// <param name="cancellationToken">Stops the search.</param>
+    /// <summary>Scans the index of all events and the tag indexes.</summary>
+    /// <param name="revision">Entries created after this revision are kept, because the persistence ID may have been reused.</param>
+    /// <param name="cancellationToken">Cancels the scan.</param>
     public async Task EraseAsync(long revision, CancellationToken cancellationToken)
     {
         var deleter = new EventDeleter(part.Other, _keys);

@@ -5,17 +5,20 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Ids;
 
-/// <summary>A snapshot that an actor relies on.</summary>
+/// <summary>
+/// The snapshot that a running actor last loaded or saved. Before the actor deletes the events that this snapshot replaces, the journal
+/// verifies that the snapshot still exists.
+/// </summary>
 /// <param name="Router">The snapshot store.</param>
-/// <param name="Cluster">The number of the cluster that has it.</param>
-/// <param name="SequenceNr">Its sequence number.</param>
-/// <param name="Timestamp">The time in its metadata.</param>
-/// <param name="CreatedAt">The revision that has created its key.</param>
-/// <param name="Basis">Its last event, if that is known.</param>
+/// <param name="Cluster">The number of the cluster that stores the snapshot.</param>
+/// <param name="SequenceNr">The snapshot's sequence number.</param>
+/// <param name="Timestamp">The time in the snapshot's metadata.</param>
+/// <param name="CreatedAt">The create revision of the snapshot's key.</param>
+/// <param name="Basis">The last event that the snapshot includes, if that is known.</param>
 internal sealed record KnownSnapshot(
     JournalRouter Router, int Cluster, long SequenceNr, DateTime Timestamp, long CreatedAt, EventMark? Basis)
 {
-    /// <summary>The key prefix of the journal that has <see cref="Basis"/>.</summary>
+    /// <summary>The key prefix of the journal that contains <see cref="Basis"/>.</summary>
     public string Journal { get; init; } = "";
 
     /// <summary>The snapshots that this process has deleted for callers other than actors, or null.</summary>
@@ -25,7 +28,7 @@ internal sealed record KnownSnapshot(
 
     public bool IsIn(JournalPart part) => part.Keys.Prefix == Router.Keys.Prefix && part.Name == Part.Name;
 
-    /// <summary>Throws if the snapshot is gone.</summary>
+    /// <summary>Throws if the snapshot's key was deleted or created again.</summary>
     public async Task RequireAsync(KeyName id, CancellationToken cancellationToken)
     {
         var request = new RangeRequest { Key = Router.Keys.Snapshot(id, SequenceNr), KeysOnly = true };

@@ -8,14 +8,21 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Ids;
 
 /// <summary>
-/// Sends each record to the cluster that has its slice. A cluster that redirects a record has stored nothing of it, so it can be sent
-/// again. The writer then passes the newer map on itself. So a move takes effect even if the process that began it has stopped.
+/// Routes each journal write to the cluster that owns its slice (the hash partition of its persistence ID), and follows redirects when
+/// slices move.
 /// </summary>
+/// <remarks>
+/// A cluster that redirects a write has stored nothing, so a retry is safe. If the cluster no longer owns the slice, the writer fetches the
+/// newer map and passes it to the new owner, so that a move takes effect even if the process that began it has stopped. If the new owner
+/// does not know the ID yet, the writer first verifies the ID's last event in the former owner.
+/// </remarks>
 internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Sharing.Auto)
 {
     private readonly ConcurrentDictionary<JournalPart, Lane> _lanes = [];
 
-    /// <summary>Stores a record together with those of other ids. The previous write of its id must have completed.</summary>
+    /// <summary>
+    /// Stores a write, batched with those of other persistence IDs. The previous write of the same ID must have completed.
+    /// </summary>
     public async Task WriteAsync(RecordWrite write)
     {
         var attempt = write;
@@ -46,8 +53,8 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
     }
 
     /// <summary>
-    /// Stores records one batch after another, so that each cluster has them in this order. It completes the task of each write that it
-    /// has tried, and stops after the first batch with a failure.
+    /// Stores writes one batch after another, so that each cluster receives them in this order. It completes the task of each write that it
+    /// attempts, and stops after the first batch with a failure.
     /// </summary>
     public async Task WriteInOrderAsync(IEnumerable<RecordWrite> writes)
     {
@@ -69,7 +76,10 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
 
     private Lane GetLane(JournalPart part) => _lanes.GetOrAdd(part, static (part, sharing) => new(part, sharing), sharing);
 
-    /// <summary>Leaves the redirected writes incomplete. The later records of an id share the fate of its first one.</summary>
+    /// <summary>
+    /// Commits one cluster's part of a batch, leaving redirected writes incomplete. If an ID's first write is redirected, its later writes
+    /// wait too.
+    /// </summary>
     private async Task CommitAsync(JournalView view, JournalPart owner, List<RecordWrite> writes, Dictionary<string, JournalPart> continued)
     {
         var attempts = writes.ConvertAll(write => write.Again());
@@ -92,7 +102,10 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         }
     }
 
-    /// <summary>Prepares the next attempt. Returns true if it may continue the earlier head. If that differs, the write fails.</summary>
+    /// <summary>
+    /// Handles a redirect before the next attempt. Returns true if the write may continue from the ID's last event in the former owner. If
+    /// that event is not the one that the writer knows, the write is rejected.
+    /// </summary>
     private async Task<bool> FollowAsync(JournalView view, RecordWrite write, StaleRouteException redirect)
     {
         if (redirect.Result == AppendResult.OtherCluster && view == router.Current)
@@ -114,7 +127,10 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         }
     }
 
-    /// <summary>A head alone would also fit another life, which a restore can bring back. The moved record names the writer too.</summary>
+    /// <summary>
+    /// Copies the ID's record to the new owner before the write. The record includes the last writer, whereas a sequence number alone could
+    /// also match a different history that a restore brings back.
+    /// </summary>
     private async Task TryMoveAsync(JournalView view, RecordWrite write)
     {
         try
@@ -123,11 +139,11 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         }
         catch (QuorumException)
         {
-            // This says nothing about the write. The settlement copies the record later.
+            // The write can proceed anyway, because settling the move copies the record later.
         }
     }
 
-    /// <summary>The writes to one cluster.</summary>
+    /// <summary>The write pipeline of one cluster.</summary>
     private sealed class Lane
     {
         private readonly Lock _gate = new();
@@ -145,7 +161,7 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
 
         public WriteBatcher Batcher { get; }
 
-        /// <summary>The writes that are redirected together share one exchange of the maps.</summary>
+        /// <summary>Synchronizes the map with the cluster. Writes that are redirected at the same time share one exchange.</summary>
         public Task AgreeAsync(JournalRouter router, JournalView view)
         {
             lock (_gate)

@@ -4,22 +4,31 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Gives a worker's events to the handler, and commits them. It halves the size of its batches after each one that fails. That finds the
-/// event behind an error, and lets a handler go on that uses a key after writing it, or writes too much for one transaction.
+/// Passes batches of events to a projection's handler for one <see cref="ProjectionWorker"/>, and commits the handler's writes together
+/// with the new offset in one transaction.
 /// </summary>
+/// <remarks>
+/// The batch size halves after each failure, and doubles again after eight successes. Shrinking isolates the event that causes an error. It
+/// also lets a handler make progress that writes too much for one transaction, or that reads a key after writing it, which would miss the
+/// uncommitted write.
+/// </remarks>
 internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
 {
     private const int BatchesBeforeGrowth = 8;
 
-    /// <summary>One stored event cannot be split, and version 0.11 has allowed such a read.</summary>
+    /// <summary>Only a warning, because a batch of one event cannot be split further, and version 0.11 allowed such a read.</summary>
     private const string OwnRead =
         "Its handler has read a key after writing it for the same stored event. That read has missed the write.";
 
-    /// <summary>The actor may be unrelated to the handler, so this is no reason to repeat a batch and its external effects.</summary>
+    /// <summary>
+    /// Only a warning, because the actor may be unrelated to the handler, and repeating a batch would repeat its external effects.
+    /// </summary>
     private const string ActorRead =
         "An actor has read a key that an uncommitted batch writes. If the handler reads through that actor, set BatchSize to 1.";
 
-    /// <summary>Workers that write the same key get their turn well within this time.</summary>
+    /// <summary>
+    /// How long a conflicting transaction is retried. Workers that contend for the same key succeed well within this time.
+    /// </summary>
     private static readonly TimeSpan s_maxConflicts = TimeSpan.FromSeconds(5);
 
     private static readonly AsyncLocal<RunningBatch?> s_current = new();
@@ -27,14 +36,14 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     private readonly HashSet<string> _warnings = [];
     private int _successes;
 
-    /// <summary>The batch whose handler has called or started the current code, or null.</summary>
+    /// <summary>The batch whose handler is running in the current asynchronous flow, or null.</summary>
     public static RunningBatch? Current => s_current.Value;
 
     public RunningBatch Running { get; } = new(plan);
 
     public int Size { get; private set; } = plan.BatchSize;
 
-    /// <summary>Returns false if the events must come again in smaller batches.</summary>
+    /// <summary>Handles and commits one batch. Returns false if the caller must retry the events in smaller batches.</summary>
     public async Task<bool> TryRunAsync(
         List<FoundEvent> events, WorkerOffsets offsets, List<JournalPosition> positions, CancellationToken abort)
     {

@@ -5,14 +5,18 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>
-/// Keeps an erasure from silently overtaking a projection. It first waits for the running projections while the persistence ID is still
-/// usable, so that a cancelled wait does no harm. Once the ID accepts no more events, and before any are deleted, it records a defect for
-/// each projection that is still behind.
-/// </summary>
+/// <summary>Keeps <see cref="IdEraser"/> from silently erasing events that a projection has not handled yet.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item><see cref="WaitAsync"/> gives the running projections up to 15 seconds to catch up. The persistence ID is still usable then, so
+/// cancelling the wait does no harm.</item>
+/// <item>Once the ID accepts no more events, and before any are deleted, <see cref="RecordOvertakenAsync"/> records a defect for each
+/// projection that is still behind, so that an operator learns that its read model may be wrong.</item>
+/// </list>
+/// </remarks>
 internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
 {
-    /// <summary>Long enough for the workers of a crashed replica to move.</summary>
+    /// <summary>Long enough for another replica to take over the workers of a crashed one.</summary>
     private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(15);
 
     private static readonly TimeSpan s_pollPause = TimeSpan.FromMilliseconds(100);
@@ -20,10 +24,11 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     private readonly KeyName _id = KeyName.Of(persistenceId);
     private readonly long _startedAt = Scheduler.Time.GetTimestamp();
 
-    /// <summary>A handler that erases must not wait for its own projection.</summary>
+    /// <summary>The batch whose handler has started this erasure, if any. Waiting for its projection would deadlock.</summary>
     private readonly RunningBatch? _caller =
         BatchRunner.Current?.Plan.Journal.Keys.Prefix == router.Keys.Prefix ? BatchRunner.Current : null;
 
+    /// <summary>The names of the projections that had not handled all events when they were erased.</summary>
     public SortedSet<string> Overtaken { get; } = new(StringComparer.Ordinal);
 
     public async Task WaitAsync(JournalPart part, CancellationToken stop)
@@ -61,7 +66,7 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
 
     private static bool Matches(StoredEvent next, Registration stored) => stored.Slot.Tag is not { } tag || next.Tags.Contains(tag);
 
-    /// <summary>Returns each projection with the offset of the ID's last event that its query selects, or with zero.</summary>
+    /// <summary>Returns each projection with the offset of the ID's last event that its query selects, or zero if there is none.</summary>
     private async Task<List<(Registration Stored, long Last)>> FindLastOffsetsAsync(JournalPart part, CancellationToken stop)
     {
         var projections = await Registration.ListAsync(part, stop).AnyContext();
@@ -74,7 +79,9 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
         return [.. projections.Zip(offsets)];
     }
 
-    /// <summary>Looks among the retained copies if the actor has deleted the event.</summary>
+    /// <summary>
+    /// Returns an event's offset. If the actor has deleted the event, it searches the copies that are retained for the projection.
+    /// </summary>
     private async Task<long> FindOffsetAsync(Registration stored, long sequenceNr, CancellationToken stop)
     {
         var reader = new StoreReader(stored.Part.Other);

@@ -8,14 +8,21 @@ using ActorQuorum.StateMachine.Appends.Slots;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>Reads and deletes the copies of deleted records that one cluster keeps for one projection.</summary>
+/// <summary>
+/// Reads and releases the deleted events that one cluster retains for one projection. When an actor deletes events that a projection has
+/// not handled yet, the cluster keeps a copy of their records until the projection has passed them, much like a PostgreSQL replication
+/// slot.
+/// </summary>
 internal sealed class KeptEvents(JournalPart part, string name)
 {
     private const int FirstPageRecords = 32;
 
     private readonly SlotKeys _keys = new(part.Keys, KeyName.Of(name));
 
-    /// <summary>Deletes all copies of an id. Its record must say that it is being erased, so that no new ones appear.</summary>
+    /// <summary>
+    /// Deletes the retained events of a persistence ID for all projections. The ID must be marked as being erased, so that no new copies
+    /// appear.
+    /// </summary>
     public static async Task EraseAsync(JournalPart part, KeyName id, long revision, CancellationToken cancellationToken)
     {
         foreach (var name in await Registration.ListNamesAsync(part, cancellationToken).AnyContext())
@@ -23,7 +30,8 @@ internal sealed class KeptEvents(JournalPart part, string name)
             var kept = new KeptEvents(part, name);
             var isNeeded = await kept.HasUnhandledAsync(id, cancellationToken).AnyContext();
 
-            // The first count survives an interruption. The second one reaches a worker that has read the copies in between.
+            // Increment the counter before the delete, so that it survives an interruption, and again afterwards, so that a worker that
+            // read the copies in between discards them.
             if (isNeeded) await Registration.ChangeAsync(part, name, Count, cancellationToken).AnyContext();
             await kept.ReleaseAsync(long.MaxValue, IsErased, modifiedAt: 0, cancellationToken).AnyContext();
             if (isNeeded) await Registration.ChangeAsync(part, name, Count, cancellationToken).AnyContext();
@@ -31,11 +39,11 @@ internal sealed class KeptEvents(JournalPart part, string name)
 
         static Registration Count(Registration stored) => stored with { CopyErasures = stored.CopyErasures + 1 };
 
-        // Later copies stay, because the id can begin again.
+        // Keep copies from later revisions, because the persistence ID may have been reused.
         bool IsErased(IndexEntry entry) => entry.Revision <= revision && entry.Id.Span.SequenceEqual(id.Span);
     }
 
-    /// <summary>Returns the projections that still need deleted events of an id.</summary>
+    /// <summary>Returns the names of the projections that still need deleted events of a persistence ID.</summary>
     public static Task<List<string>> ListWaitingAsync(JournalRouter router, string persistenceId, CancellationToken cancellationToken) =>
         router.RunAsync(
             async view =>
@@ -53,7 +61,7 @@ internal sealed class KeptEvents(JournalPart part, string name)
             },
             cancellationToken);
 
-    /// <summary>Deletes the copies that a projection has passed.</summary>
+    /// <summary>Deletes the retained events that a projection has already handled.</summary>
     public static Task ReleaseAsync(Registration stored, CancellationToken cancellationToken) => stored.Account.KeptBytes == 0
         ? Task.CompletedTask
         : new KeptEvents(stored.Part, stored.Name).ReleaseAsync(
@@ -63,7 +71,10 @@ internal sealed class KeptEvents(JournalPart part, string name)
     public Task ReleaseAllAsync(CancellationToken cancellationToken) =>
         ReleaseAsync(long.MaxValue, _ => true, modifiedAt: 0, cancellationToken);
 
-    /// <summary>Returns the events of the records whose last offset is above one bound, and not above the other.</summary>
+    /// <summary>
+    /// Returns the events of the retained records whose last offset is greater than <paramref name="after"/> and at most
+    /// <paramref name="last"/>.
+    /// </summary>
     public async Task<List<FoundEvent>> ReadAsync(
         StoreReader reader, SliceRange slices, long after, long last, CancellationToken cancellationToken)
     {
@@ -81,7 +92,10 @@ internal sealed class KeptEvents(JournalPart part, string name)
         return events;
     }
 
-    /// <summary>The key without an id comes before all others of its offset. The highest offset wraps to a still higher key.</summary>
+    /// <summary>
+    /// Returns the key range for a range of offsets. A key without a persistence ID sorts before all others of the same offset, and an
+    /// overflow of the highest offset still yields a higher key.
+    /// </summary>
     private KeyInterval GetRange(long after, long last) => new(_keys.GetKept(after + 1).Memory, _keys.GetKept(unchecked(last + 1)).Memory);
 
     /// <summary>Returns the offset of an ID's last retained record, or zero.</summary>
@@ -105,7 +119,7 @@ internal sealed class KeptEvents(JournalPart part, string name)
         }
         catch (InvalidDataException)
         {
-            // A damaged registration must not stop an erasure. Its projection reports it.
+            // A corrupt registration must not prevent an erasure. The projection reports the corruption itself.
             return false;
         }
     }

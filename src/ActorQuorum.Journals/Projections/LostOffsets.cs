@@ -3,12 +3,17 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>Deals with stored offsets that the journal does not know, because it was restored without them.</summary>
+/// <summary>
+/// Finds and rewinds a projection's stored offsets that the journal has not issued, usually because it was restored from a backup that
+/// lacks those events.
+/// </summary>
 internal sealed class LostOffsets(JournalRouter journal)
 {
     public static bool CanResume(UnknownOffsetException loss) => loss.ResumeOffset > 0 || loss.PrecedesAllEvents;
 
-    /// <summary>Returns the first loss among some positions, or null.</summary>
+    /// <summary>
+    /// Returns the error for the first of the positions whose offset in <paramref name="cluster"/> is unknown to the journal, or null.
+    /// </summary>
     public async Task<UnknownOffsetException?> FindAsync(List<JournalPosition> positions, int cluster, CancellationToken stop)
     {
         foreach (var offset in positions.Select(position => position.GetOffset(cluster)).Where(offset => offset != 0).Distinct())
@@ -17,7 +22,10 @@ internal sealed class LostOffsets(JournalRouter journal)
         return null;
     }
 
-    /// <summary>Moves each lost offset to the last event that the restore has kept. One of another journal stays.</summary>
+    /// <summary>
+    /// Rewinds each offset that the restore invalidated to the last surviving event. Offsets issued by a different journal cannot be
+    /// rewound, and are left unchanged.
+    /// </summary>
     public async Task RewindAsync(WorkerOffsets offsets, int cluster, CancellationToken stop)
     {
         List<JournalPosition> rewound = [];

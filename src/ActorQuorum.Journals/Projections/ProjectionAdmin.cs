@@ -8,12 +8,17 @@ using ActorQuorum.StateMachine.Appends.Slots;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>A projection as its programs have last reported it.</summary>
-/// <param name="Clusters">Its registration in each cluster.</param>
-/// <param name="Next">The oldest event that it has not handled, or null.</param>
+/// <summary>The state of a projection as the application last reported it.</summary>
+/// <param name="Clusters">The projection's registration in each cluster.</param>
+/// <param name="Next">The oldest event that the projection has not handled, or null.</param>
 internal sealed record ProjectionReport(Registration[] Clusters, FoundEvent? Next);
 
-/// <summary>An operator's commands for the projections of a journal. Each needs all clusters, and can be repeated.</summary>
+/// <summary>Implements <c>aq journal projections</c>: lists, stops, repositions and removes the projections of a journal.</summary>
+/// <remarks>
+/// It never touches a projection's offsets, which may be in another store. Instead, it updates the <see cref="Registration"/> in every
+/// cluster, and the application acts on that. A request to resume or reposition is called an order. Each operation needs all clusters, and
+/// is safe to retry.
+/// </remarks>
 internal sealed class ProjectionAdmin(JournalRouter router)
 {
     private const int MaxSkipped = 100;
@@ -43,11 +48,11 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         return new(clusters, next.Count == 0 ? null : next.MinBy(found => found.Event.Timestamp));
     }
 
-    /// <summary>The programs confirm the stop with <see cref="Registration.IsIdle"/>.</summary>
+    /// <summary>Asks the application to stop a projection. It confirms the stop by setting <see cref="Registration.IsIdle"/>.</summary>
     public Task StopAsync(string name, CancellationToken cancellationToken) =>
         ChangeAsync(name, (stored, _) => Stop(stored, Halt.ByOperator), cancellationToken);
 
-    /// <summary>Gives the order to go on from a position, or from the present one if that is null.</summary>
+    /// <summary>Orders a projection to resume from <paramref name="target"/>, or from its current position if that is null.</summary>
     public async Task OrderAsync(string name, JournalPosition? target, CancellationToken cancellationToken)
     {
         if (target is not null) await RequireIssuedAsync(target, cancellationToken).AnyContext();
@@ -59,16 +64,16 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         {
             var next = stored with { Halt = Halt.None, Problem = "", IsIdle = false, OrderedIn = stored.RaftId };
 
-            // An operator who only lifts a stop may not know of a gap.
+            // Merely resuming a stopped projection does not accept a gap, because the operator may not know of it.
             if (target is not null || stored.Halt == Halt.None) next = next with { AcceptedLosses = stored.Account.Losses };
             if (target is not null || stored.Halt != Halt.ByOperator) next = next with { Defects = Defects.None, ErasedInBatches = [] };
             if (!stored.Exists) next = next with { Begun = (stored.RaftId, 0) };
 
-            // All deleted events stay until a program names its query and its limit.
+            // Retain all deleted events until the application reports its query and its limit.
             if (stored.Slot.MaxKeptBytes == 0)
                 next = next with { Slot = stored.Slot with { Tag = null, MaxKeptBytes = ProjectionPlan.DefaultMaxKeptBytes } };
 
-            // An order that waits must not get lost, because its operator may have emptied the view.
+            // Keep the target of a pending order, because its operator may already have emptied the read model.
             if (target is null) return next with { Order = order, Target = stored.OrderedIn == stored.RaftId ? stored.Target : null };
             var slot = next.Slot with { Passed = ProjectionSlot.At(target.GetOffset(cluster)) };
             next = next with { Order = order, Target = target, Slot = slot, CopyErasures = 0 };
@@ -84,7 +89,9 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         return new(SliceRange.All, PassedMoves: 0, [.. (await Task.WhenAll(ends).AnyContext()).Select(end => end.Issued.Last)]);
     }
 
-    /// <summary>Whether a rebuild would lack events. It can read the records of all ids.</summary>
+    /// <summary>
+    /// Whether any events have been deleted, so that a rebuild would miss them. This can read the records of all persistence IDs.
+    /// </summary>
     public async Task<bool> HasDeletedEventsAsync(CancellationToken cancellationToken)
     {
         var heads = PersistenceKeys.WithPrefix(router.Keys.Key('h'));
@@ -115,7 +122,10 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         throw new QuorumException(QuorumError.Refused, "that event is not among the projection's next events. Check its error message");
     }
 
-    /// <summary>A mark stays, so that a program that still has the projection does not go on as if it had missed nothing.</summary>
+    /// <summary>
+    /// Removes a projection and frees its retained events. A tombstone stays, so that an application that still has the projection does not
+    /// continue as if it had missed nothing.
+    /// </summary>
     public async Task RemoveAsync(string name, CancellationToken cancellationToken)
     {
         await ChangeAsync(name, Remove, cancellationToken).AnyContext();
@@ -128,9 +138,9 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         };
     }
 
-    /// <summary>Stops the projections that can have had some of an import's events before. Returns their names.</summary>
+    /// <summary>Stops the projections that may already have handled some of an import's events, and returns their names.</summary>
     /// <param name="events">The persistence IDs of the new events, each with every tag of those events and with null.</param>
-    /// <param name="cancellationToken">Stops the work.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public Task<List<string>> StopForImportAsync(
         IReadOnlyCollection<(string Id, string? Tag)> events, CancellationToken cancellationToken) => ChangeAffectedAsync(
         (stored, erased) => SelectIds(events, stored).Any(erased.MayContain), stored => Stop(stored, Halt.AfterImport), cancellationToken);
@@ -152,7 +162,10 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         return stopped;
     }
 
-    /// <summary>These imported IDs lack their deleted events. That is a gap for each projection whose copies were erased.</summary>
+    /// <summary>
+    /// Records a gap for each projection whose retained events were erased, because the imported persistence IDs in <paramref name="ids"/>
+    /// lack their deleted events. Returns the names of those projections.
+    /// </summary>
     public Task<List<string>> MarkGapsAsync(IReadOnlyCollection<string> ids, CancellationToken cancellationToken) => ChangeAffectedAsync(
         (stored, erased) => stored.CopyErasures > 0 && ids.Any(erased.MayContain), stored => stored with { AcceptedLosses = -1 },
         cancellationToken);
@@ -187,7 +200,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             await ErasedIdFilter.ClearAsync(stored, cancellationToken).AnyContext();
     }
 
-    /// <summary>An operator's stop does not hide a weightier reason.</summary>
+    /// <summary>Marks a registration as stopped. A more serious reason is kept, so that an operator's stop does not hide it.</summary>
     private static Registration Stop(Registration stored, Halt reason) => stored with
     {
         Halt = reason > stored.Halt ? reason : stored.Halt, IsIdle = stored.IsIdle && stored.Halt != Halt.None, Problem = "",

@@ -9,35 +9,56 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>The slices that a process works on, and its problem or an empty text.</summary>
+/// <summary>
+/// One process's claim on slices (hash partitions of the persistence IDs) of a projection, with its current problem or an empty string.
+/// </summary>
 internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string Problem)
 {
-    /// <summary>The <see cref="ProjectionPlan.QueryId"/>, or empty for an older process, which halts if the slot's tag changes.</summary>
+    /// <summary>
+    /// The process's <see cref="ProjectionPlan.QueryId"/>. It is empty for an older release, which stops if the registered tag changes.
+    /// </summary>
     public string QueryId { get; init; } = "";
 
-    /// <summary>The lease of a stored claim.</summary>
+    /// <summary>The lease that the stored claim is attached to.</summary>
     public long Lease { get; init; }
 }
 
-/// <summary>The source of a projection's offsets.</summary>
-/// <param name="KeyPrefix">The journal.</param>
-/// <param name="RaftId">The cluster that has stored them, so that a restore shows. Zero until an operator gives the first position.</param>
+/// <summary>Records where a projection's offsets come from, so that a restore or a different journal can be detected.</summary>
+/// <param name="KeyPrefix">The key prefix of the journal.</param>
+/// <param name="RaftId">
+/// The ID of the Raft cluster that stored the offsets, which a restore changes. Zero while an operator still has to choose the first
+/// position.
+/// </param>
 /// <param name="Order">The last <see cref="Registration.Order"/> that was carried out.</param>
 internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
 {
     /// <summary>
-    /// Replaces <see cref="RaftId"/> after a rollback, which keeps the cluster's id. Replicas of every release then stop as they do
-    /// after a restore.
+    /// Replaces <see cref="RaftId"/> after a rollback, which does not change the cluster's ID, so that replicas of every release stop as
+    /// they do after a restore.
     /// </summary>
     public const long RolledBack = -1;
 
-    /// <summary>The id before the last restore, or zero. The registrations learn the new one later.</summary>
+    /// <summary>
+    /// The cluster's ID before the last restore, or zero. It is kept because the registrations learn the new ID only later.
+    /// </summary>
     public long FormerRaftId { get; init; }
 
     public OffsetSource MoveTo(long raftId) => raftId == RaftId ? this : this with { RaftId = raftId, FormerRaftId = RaftId };
 }
 
-/// <summary>The keys of a projection in the store of its offsets, at one revision (docs/internals/formats.md, "A projection").</summary>
+/// <summary>
+/// An immutable snapshot, at one revision, of the keys through which the replicas of a projection coordinate. Its writes succeed only if no
+/// process, claim or source has changed since that revision.
+/// </summary>
+/// <remarks>
+/// The keys are under one prefix in the store that holds the projection's offsets:
+/// <list type="bullet">
+/// <item><c>offsets/</c>: how far each range of slices has been handled (see <see cref="WorkerOffsets"/>).</item>
+/// <item><c>processes/</c>: one leased key per live process, with its configured number of workers.</item>
+/// <item><c>running/</c>: one leased <see cref="ProcessClaim"/> per process.</item>
+/// <item><c>source</c>: the <see cref="OffsetSource"/>.</item>
+/// </list>
+/// </remarks>
 internal sealed class ProjectionFolder
 {
     private const int MaxProblemLength = 2000;
@@ -47,7 +68,7 @@ internal sealed class ProjectionFolder
         "It is new to a journal that was once restored. If it ran before that restore, rebuild its read model, which may contain lost "
         + "events.";
 
-    /// <summary>Begins the folders of other journals, which follow all other keys.</summary>
+    /// <summary>Starts the subfolders of other journals that use the same projection name. It sorts after all other keys.</summary>
     private const char OtherJournals = '~';
 
     private readonly QuorumStore _store;
@@ -71,23 +92,25 @@ internal sealed class ProjectionFolder
 
     public string ProcessPrefix => $"{Path}processes/";
 
-    /// <summary>All keys but the offsets.</summary>
+    /// <summary>The range of all keys except the offsets.</summary>
     public StoreRange Control => StoreRange.Between(ProcessPrefix, $"{SourceKey}\0");
 
-    /// <summary>The cluster that has answered.</summary>
+    /// <summary>The ID of the Raft cluster that the keys were read from.</summary>
     public long RaftId { get; private init; }
 
-    /// <summary>Null for a new projection, and for one of version 0.11.</summary>
+    /// <summary>Null for a new projection, and for one that was created by version 0.11.</summary>
     public OffsetSource? Source { get; }
 
     public List<ProcessClaim> Claims { get; }
 
     public List<StoreEntry> Processes => [.. GetEntries(ProcessPrefix)];
 
-    /// <summary>A process of version 0.11 works without a claim.</summary>
+    /// <summary>Whether every process has a claim. A process of version 0.11 works without one.</summary>
     public bool HasOnlyClaims => Processes.TrueForAll(process => Claims.Exists(claim => ProcessPrefix + claim.Id == $"{process.Key}"));
 
-    /// <summary>Whether a replica is too old to follow a change of the query, or to preserve the record of one.</summary>
+    /// <summary>
+    /// Whether a replica runs a release that is too old to follow a change of the query, or to preserve the record of such a change.
+    /// </summary>
     public bool HasOlderReplica => Claims.Exists(claim => claim.QueryId.Length == 0);
 
     public bool IsIdle => HasOnlyClaims && Claims.TrueForAll(claim => claim.Slices.Count == 0);
@@ -100,7 +123,10 @@ internal sealed class ProjectionFolder
 
     private string SourceKey => $"{Path}source";
 
-    /// <summary>The first journal takes the folder of the name, as in version 0.11. Each further one gets a folder inside it.</summary>
+    /// <summary>
+    /// Reads a projection's keys, creating its source if needed. The first journal that uses a name gets that name's folder, as in version
+    /// 0.11, and each further journal gets a subfolder.
+    /// </summary>
     public static async Task<ProjectionFolder> OpenAsync(ProjectionPlan plan, CancellationToken stop)
     {
         var keyPrefix = plan.Journal.Keys.Prefix;
@@ -112,7 +138,8 @@ internal sealed class ProjectionFolder
             if (inner.Source is not null) return inner;
             var isFirst = outer.Source is null && await outer.BelongsToAsync(plan, stop).AnyContext();
 
-            // The events may be a copy of the other journal's, with the same view.
+            // Existing events may be copies of the other journal's, which the read model already has, so an operator must choose the
+            // position.
             var needsPosition = !isFirst && await HasEventsAsync(plan.Journal, stop).AnyContext();
             var raftId = needsPosition ? 0 : await outer.FindOriginAsync(plan, stop).AnyContext();
             await (isFirst ? outer : inner).TrySetAsync(new(keyPrefix, raftId, 0), null, stop).AnyContext();
@@ -140,18 +167,21 @@ internal sealed class ProjectionFolder
 
     public Task<ProjectionFolder> ReadAgainAsync(CancellationToken stop) => ReadAsync(_store, Path, stop);
 
-    /// <summary>Whether a registration is free, or names this store or the one that it was restored from.</summary>
+    /// <summary>Whether a registration names no offset store yet, or names this store or the one that it was restored from.</summary>
     public bool Owns(Registration stored) =>
         stored.OffsetsIn is var id && (id == 0 || id == RaftId || id == Source?.RaftId || id == Source?.FormerRaftId);
 
-    /// <exception cref="InvalidDataException">The offsets are damaged.</exception>
+    /// <summary>Returns the stored positions, in the order of their slices.</summary>
+    /// <exception cref="InvalidDataException">The offsets are corrupt.</exception>
     public List<JournalPosition> ReadPositions() => WorkerOffsets.Read(OffsetPrefix, GetEntries(OffsetPrefix));
 
     /// <inheritdoc cref="ReadPositions"/>
     public List<PassedSlices> ReadPassed(int cluster) =>
         ReadPositions().ConvertAll(position => new PassedSlices(position.Slices.Last, position.GetOffset(cluster)));
 
-    /// <summary>Stores the source, and a position if there is one. Returns false if this folder is outdated.</summary>
+    /// <summary>
+    /// Stores the source and, optionally, one position for all slices. Returns false if the keys have changed since this snapshot.
+    /// </summary>
     public Task<bool> TrySetAsync(OffsetSource source, JournalPosition? position, CancellationToken stop)
     {
         var text = FormattableString.Invariant($"{source.KeyPrefix} {source.RaftId} {source.Order} {source.FormerRaftId}");
@@ -160,15 +190,18 @@ internal sealed class ProjectionFolder
         return TryCommitAsync(writes, stop);
     }
 
-    /// <summary>Whether the store has exactly this claim, and no process has come since.</summary>
+    /// <summary>Whether exactly this claim is stored, and no process has joined since it was written.</summary>
     public bool Has(ProcessClaim claim, long lease) => GetEntries(ClaimPrefix + claim.Id).Any(entry =>
         entry.Lease == lease && entry.Value == Encode(claim) && Processes.TrueForAll(process => process.ModRevision < entry.ModRevision));
 
-    /// <summary>Whether all claims were written since a process has come. After an outage, a dead process still has its lease.</summary>
+    /// <summary>
+    /// Whether every claim was rewritten after the process <paramref name="id"/> joined, which proves that their owners are alive. A lease
+    /// does not prove that, because a dead process still has its lease after an outage.
+    /// </summary>
     public bool IsConfirmedFor(string id) =>
         GetEntries(ProcessPrefix + id).Any(own => GetEntries(ClaimPrefix).All(claim => claim.ModRevision > own.ModRevision));
 
-    /// <summary>Returns false if this folder is outdated.</summary>
+    /// <summary>Stores a claim. Returns false if the keys have changed since this snapshot.</summary>
     public Task<bool> TryClaimAsync(ProcessClaim claim, long lease, CancellationToken stop) =>
         TryCommitAsync(new StoreTransaction().Put(ClaimPrefix + claim.Id, Encode(claim), lease), stop);
 
@@ -187,7 +220,10 @@ internal sealed class ProjectionFolder
         return false;
     }
 
-    /// <summary>A backup can be older than the folder. Until its next write, a journal in the same cluster shows that restore.</summary>
+    /// <summary>
+    /// Returns the cluster ID to record in a new source. The folder may be missing because a restored backup predates it. A journal in the
+    /// same cluster keeps the former ID until its next write, which reveals that restore.
+    /// </summary>
     private async Task<long> FindOriginAsync(ProjectionPlan plan, CancellationToken stop)
     {
         foreach (var part in (await plan.Journal.RequireAllAsync(stop).AnyContext()).Parts)
@@ -226,7 +262,9 @@ internal sealed class ProjectionFolder
         };
     }
 
-    /// <summary>No process, claim or source may be newer than this folder. So a late request changes nothing either.</summary>
+    /// <summary>
+    /// Commits only if no process, claim or source is newer than this snapshot, which also makes a delayed request harmless.
+    /// </summary>
     private async Task<bool> TryCommitAsync(StoreTransaction writes, CancellationToken stop)
     {
         var unchanged = Txn.ModifiedBefore(Txn.Wrap(Control.Interval.Start), _revision + 1);

@@ -4,12 +4,17 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>The settings that all workers of a projection share.</summary>
-/// <param name="Name">The name in its keys.</param>
-/// <param name="Journal">The journal that it reads.</param>
-/// <param name="Store">The store of its offsets.</param>
-/// <param name="Tag">The tag of its events, or null for all.</param>
-/// <param name="HandleAsync">Gets the events, and can add writes to the transaction that stores their offset.</param>
+/// <summary>
+/// The settings that all workers of a projection share. A projection passes journal events to a handler, usually to update a read model,
+/// and stores how far it has come.
+/// </summary>
+/// <param name="Name">The projection's name, which is part of its keys.</param>
+/// <param name="Journal">The journal that the projection reads.</param>
+/// <param name="Store">The store that holds the projection's offsets.</param>
+/// <param name="Tag">The tag that selects the events, or null for all events.</param>
+/// <param name="HandleAsync">
+/// The handler. It receives a batch of events, and can add writes to the transaction that stores their offset.
+/// </param>
 internal sealed record ProjectionPlan(
     string Name, JournalRouter Journal, QuorumStore Store, string? Tag,
     Func<SliceRange, IReadOnlyList<FoundEvent>, StoreTransaction, CancellationToken, Task> HandleAsync)
@@ -17,7 +22,7 @@ internal sealed record ProjectionPlan(
     public const string Root = "akka-projections/";
     public const long DefaultMaxKeptBytes = 64 << 20;
 
-    /// <summary>How long a worker that leaves can take for its batch, before the handler's token is cancelled.</summary>
+    /// <summary>How long a stopping worker may take to finish its batch before the handler's token is cancelled.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(20);
 
     public int BatchSize { get; init; } = 32;
@@ -26,20 +31,22 @@ internal sealed record ProjectionPlan(
 
     public TimeSpan MaxLag { get; init; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Whether it goes on after a restore, which can have lost events that it had handled.</summary>
+    /// <summary>
+    /// Whether the projection continues by itself after a restore, which may have lost events that it had already handled.
+    /// </summary>
     public bool ContinuesAfterRestore { get; init; }
 
     public TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(200);
 
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Gets each error of a worker, and each new problem of the process.</summary>
+    /// <summary>Called for each error of a worker, and for each new problem of the process.</summary>
     public Action<ProjectionProblem>? Failed { get; init; }
 
-    /// <summary>Is called when the lag begins to exceed <see cref="MaxLag"/>.</summary>
+    /// <summary>Called when the lag starts to exceed <see cref="MaxLag"/>.</summary>
     public Action FellBehind { get; init; } = () => { };
 
-    /// <summary>Says whether the calling thread runs an actor, which the handler may have asked to read the read model.</summary>
+    /// <summary>Returns whether the calling thread is running an actor, through which the handler may be reading the read model.</summary>
     public Func<bool>? IsInActor { get; init; }
 
     /// <summary>The lease under which the process has claimed a worker's slices.</summary>
@@ -51,14 +58,17 @@ internal sealed record ProjectionPlan(
     public Remedies Remedies => new(Name, Journal.Keys.Prefix);
 }
 
-/// <param name="Text">Whole sentences.</param>
+/// <summary>A problem of a projection, for logs, health checks and the operator's tools.</summary>
+/// <param name="Text">The description, in complete sentences.</param>
 /// <param name="Cause">The exception, or null.</param>
 internal sealed record ProjectionProblem(string Text, Exception? Cause = null)
 {
-    /// <summary>Whether only an operator can end it.</summary>
+    /// <summary>Whether only an operator can resolve the problem.</summary>
     public bool NeedsDecision { get; init; }
 
-    /// <summary>The text for the store. It has no persistence id and no payload, because an erasure would not remove them.</summary>
+    /// <summary>
+    /// The text that is written to the store. It contains no persistence ID and no payload, because an erasure would not remove them.
+    /// </summary>
     public string StoredText { get; init; } = Text;
 
     public static ProjectionProblem From(string subject, Exception cause) => new($"{subject}: {cause.Message.TrimEnd('.')}.", cause);

@@ -6,10 +6,20 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Runs this process's share of the workers of a projection. Each process keeps a leased key, and they deal the workers out in the order
-/// of those keys. The newest process decides the number of workers, so a rollout can change it. A worker begins only when no other process
-/// claims any of its slices. If a claim has ended with its lease, the offsets fence the former worker.
+/// Runs this process's share of a projection's workers, and rebalances them among the application's replicas, much like a Kafka consumer
+/// group. Each worker handles a range of slices (hash partitions of the persistence IDs).
 /// </summary>
+/// <remarks>
+/// Each process keeps a leased key, and runs these steps every second and after each change:
+/// <list type="number">
+/// <item>Read the projection's coordination keys (<see cref="ProjectionFolder"/>).</item>
+/// <item>Assign the workers round-robin in the order of the processes' keys. The newest process decides the number of workers, so that a
+/// rolling deployment can change it.</item>
+/// <item>Stop the workers that now belong to another process.</item>
+/// <item>Claim the assigned slices that no other process claims, and start their workers.</item>
+/// </list>
+/// If a claim has expired with its lease while its worker still runs, the new worker fences it through <see cref="WorkerOffsets"/>.
+/// </remarks>
 internal sealed class ProjectionProcess
 {
     public const int MaxWorkers = SliceRange.Count;
@@ -25,7 +35,7 @@ internal sealed class ProjectionProcess
     private readonly WorkerCrew _crew;
     private readonly RollbackGuard _rollbacks;
 
-    /// <summary>When the current attempts to read the folder began, or zero if the last attempt has succeeded.</summary>
+    /// <summary>When the current series of attempts to read the coordination keys began, or zero if the last attempt succeeded.</summary>
     private long _readingSince;
 
     public ProjectionProcess(ProjectionPlan plan, int workers, TimeSpan timeToLive)
@@ -43,11 +53,12 @@ internal sealed class ProjectionProcess
     /// <summary>Completes after the first attempt to register the projection.</summary>
     public Task Begun => _begun.Task;
 
-    /// <summary>Whether the client can connect to no node, so that waiting for <see cref="Begun"/> would be in vain.</summary>
+    /// <summary>Whether the client cannot connect to any node, so that there is no point in waiting for <see cref="Begun"/>.</summary>
     public bool IsClusterDown => _plan.Store.Gateway.Outage is { Cause: FailureCause.CannotConnect };
 
-    /// <param name="stop">Lets the workers finish their batches, and then hands their slices over.</param>
-    /// <param name="abort">Ends the batches too.</param>
+    /// <summary>Takes part in the projection until it is stopped.</summary>
+    /// <param name="stop">Lets the workers finish their batches, and then releases their slices.</param>
+    /// <param name="abort">Also cancels the running batches.</param>
     public async Task RunAsync(CancellationToken stop, CancellationToken abort)
     {
         ProjectionFolder? folder = null;
@@ -63,7 +74,7 @@ internal sealed class ProjectionProcess
         {
             Failed = Status.OnFailed,
 
-            // A process whose keep-alives work, but whose reads do not, can neither handle its slices nor report that.
+            // Give up the lease if keep-alives succeed but reads fail, because the process could neither handle its slices nor report that.
             CanWork = () => Volatile.Read(ref _readingSince) is var since
                 && (since == 0 || Scheduler.Time.GetElapsedTime(since) < _timeToLive / 2),
             WorkAsync = async (lease, lost) =>
@@ -74,7 +85,10 @@ internal sealed class ProjectionProcess
         }.KeepAsync(stop).AnyContext();
     }
 
-    /// <summary>A replica that may not work must not store its key yet, because the others would deal slices to it.</summary>
+    /// <summary>
+    /// Waits while a replica of an older release runs a different query. This process must not store its key yet, because the others would
+    /// assign slices to it.
+    /// </summary>
     private async Task WaitForOlderReplicasAsync(ProjectionFolder folder, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
@@ -92,7 +106,7 @@ internal sealed class ProjectionProcess
             Status.OnRead(folder, clusters);
             foreach (var registrar in Status.Registrars) registrar.Poll(folder, reports: false, stop);
 
-            // The first cluster has the query, and the others may be down.
+            // Wait only for the first cluster, which has the query, because the others may be down.
             await Status.Registrars[0].Round.AnyContext();
         }
     }
@@ -112,7 +126,7 @@ internal sealed class ProjectionProcess
         var problem = Status.OwnProblem?.StoredText is { } text and not ProjectionStatus.Starting ? text : "";
         await _crew.StopAsync().AnyContext();
 
-        // A rollback ends the lease, and the next lease takes seconds, in which this process could be restarted.
+        // Resolve a rollback now. It has ended the lease, and the process could be restarted in the seconds until the next lease.
         if (_rollbacks.IsPending) await TryAsync(() => _rollbacks.ResolveAsync(folder, stop)).AnyContext();
         await following.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         if (!lost.IsCancellationRequested) await LeaveAsync(folder, lease, problem).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
@@ -124,7 +138,9 @@ internal sealed class ProjectionProcess
         await foreach (var _ in control.FollowAsync(stop).AnyContext()) _changed.Set();
     }
 
-    /// <summary>Each step follows from the stored keys alone, so it repairs what a failed one has left.</summary>
+    /// <summary>
+    /// One reconciliation step. It depends only on the stored keys, so it also repairs what a failed step has left behind.
+    /// </summary>
     private async Task StepAsync(ProjectionFolder folder, long lease, CancellationToken stop, CancellationToken lost)
     {
         var clusters = (await _plan.Journal.GetViewAsync(stop).AnyContext()).Parts.Length;
@@ -139,7 +155,7 @@ internal sealed class ProjectionProcess
         Volatile.Write(ref _readingSince, 0);
         _rollbacks.OnRead(folder);
 
-        // The source is missing if somebody has deleted all keys, to begin again, or if a restored backup is older than it.
+        // The source is missing if somebody has deleted all keys to start over, or if a restored backup predates it.
         var source = folder.Source ?? new(_plan.Journal.Keys.Prefix, Status.Source?.RaftId ?? folder.RaftId, Order: 0);
         if (_plan.ContinuesAfterRestore && source.RaftId != 0) source = source.MoveTo(folder.RaftId);
         if (source != folder.Source)
@@ -180,7 +196,7 @@ internal sealed class ProjectionProcess
         return [.. own.Select(worker => SliceRange.ForWorker(worker, count))];
     }
 
-    /// <summary>Reports the final position, because this process can be the last one.</summary>
+    /// <summary>Releases this process's slices and reports the final position, because no other process may be left to report it.</summary>
     private async Task LeaveAsync(ProjectionFolder folder, long lease, string problem)
     {
         using var timeout = new CancellationTokenSource(_plan.Store.Leases.LeaveTimeout, Scheduler.Time);

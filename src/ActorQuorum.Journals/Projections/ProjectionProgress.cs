@@ -6,17 +6,21 @@ using ActorQuorum.StateMachine.Appends.Slots;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Tells code outside a projection whether a replica runs it, and how far it has read in one cluster. Its leased keys and its offsets show
-/// both exactly if they are readable in the journal's first cluster. Otherwise its last report counts, which does not show a crash.
+/// Whether any replica runs a projection, and how far the projection has read in one cluster, for outside observers such as an erasure.
 /// </summary>
+/// <remarks>
+/// Both facts are exact if the projection's leased keys and offsets can be read in the journal's first cluster. Otherwise they come from
+/// the projection's last report, which does not reveal a crash.
+/// </remarks>
 internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
 {
-    /// <summary>Whether its replicas wait for an operator to confirm the offsets, as after a restore.</summary>
+    /// <summary>Whether the replicas are waiting for an operator to confirm the offsets, as after a restore.</summary>
     public bool AwaitsDecision { get; private init; }
 
-    /// <param name="router">The journal, which must have read its map.</param>
+    /// <summary>Reads the progress of a registered projection.</summary>
+    /// <param name="router">The journal, which must already have read its map.</param>
     /// <param name="stored">The projection's registration in the cluster.</param>
-    /// <param name="stop">Stops the read.</param>
+    /// <param name="stop">Cancels the read.</param>
     public static async Task<ProjectionProgress> ReadAsync(JournalRouter router, Registration stored, CancellationToken stop)
     {
         var parts = router.Current!.Parts;
@@ -33,7 +37,7 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
         }
         catch (Exception e) when (e is QuorumException or InvalidDataException)
         {
-            // A user of the journal need not have permission for the keys of its projections.
+            // Fall back to the last report, because a user of the journal may lack permission for the projection's keys.
         }
 
         return new(stored.OffsetsIn != 0 && !stored.IsIdle, stored.Slot);

@@ -4,8 +4,9 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Judges the whole projection from what one process has read. It finds no problem only if all slices have a worker that keeps up, and if
-/// that knowledge is fresh. Any thread can read it.
+/// Derives the health of a whole projection from what one process has read, for health checks and logs, and decides whether the process may
+/// run workers. It reports no problem only if every slice (hash partition of the persistence IDs) has a worker that keeps up, and that
+/// information is recent. Any thread can read it.
 /// </summary>
 internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, string processId)
 {
@@ -20,26 +21,31 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     private bool _wasLate;
     private volatile bool _hasOlderReplica;
 
-    /// <summary>One for each cluster.</summary>
+    /// <summary>One registrar for each cluster of the journal.</summary>
     public IReadOnlyList<Registrar> Registrars { get; private set; } = [];
 
     public OffsetSource? Source => _reading?.Folder.Source;
 
     public int Workers => crew.Workers.Count;
 
-    /// <summary>The lag of this process's workers, or the time for which some slices have had none.</summary>
+    /// <summary>
+    /// The largest lag of this process's workers, or the time for which some slices have had no worker, whichever is greater.
+    /// </summary>
     public TimeSpan Lag => crew.Workers.Select(worker => worker.Lag).Append(Vacancy).Max();
 
-    /// <summary>Whether the lag exceeds its limit, apart from workers that are catching up.</summary>
+    /// <summary>Whether the lag exceeds its limit, not counting workers that are still catching up after their start.</summary>
     public bool IsLate => Vacancy > plan.MaxLag || crew.Workers.Any(worker => worker.Lag > plan.MaxLag && !worker.IsCatchingUp);
 
-    /// <summary>Beside an older replica, a registration must first show that the query is unchanged.</summary>
+    /// <summary>
+    /// Whether this process may run workers. While a replica of an older release runs, a registration must first show that the query is
+    /// unchanged.
+    /// </summary>
     public bool MayWork => (!_hasOlderReplica || Registrations.Any()) && Halt is null && !HasOrder;
 
-    /// <summary>Whether this replica has another query than a replica that is too old to follow such a change.</summary>
+    /// <summary>Whether this replica's query differs from that of a replica whose release is too old to follow such a change.</summary>
     public bool WaitsForOlderReplicas => _hasOlderReplica && Registrations.Any(stored => stored.Exists && stored.Slot.Tag != plan.Tag);
 
-    /// <summary>The problem that the other processes and the operator learn from this one.</summary>
+    /// <summary>The problem that this process publishes to the other processes and to the operator.</summary>
     public ProjectionProblem? OwnProblem => Halt
         ?? crew.Workers.Select(worker => worker.Problem).FirstOrDefault(problem => problem is not null)
         ?? (Lag <= plan.MaxLag ? null
@@ -70,7 +76,9 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         ? new("A replica with a different query waits until no replica has an older ActorQuorum version. Finish or revert the deploy.")
         : null;
 
-    /// <summary>A second store under one name goes on, because version 0.11 has allowed that.</summary>
+    /// <summary>
+    /// Reports that the name is registered for another offset store. The projection keeps running, because version 0.11 allowed that.
+    /// </summary>
     private ProjectionProblem? OtherStore =>
         _reading?.Folder is { } folder && !Registrations.All(folder.Owns) ? new(plan.Remedies.OtherStore) : null;
 
@@ -84,7 +92,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     private ProjectionProblem? Failure =>
         _failure ?? Registrars.Select(registrar => registrar.Problem).FirstOrDefault(problem => problem is not null);
 
-    /// <summary>Each round of a registrar follows a read of the folder, so its age covers both.</summary>
+    /// <summary>Reports stale information. A registrar polls only after the coordination keys were read, so its age covers both.</summary>
     private ProjectionProblem? Unknown =>
         _reading?.Folder.IsConfirmedFor(processId) != true || Registrars.Any(registrar => registrar.Age > s_maxAge)
             ? new("Its state is not known, because a cluster or a replica has not responded.")
@@ -99,7 +107,10 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         ? new("Another process is starting, or has version 0.11 and so misses the events that actors delete.")
         : null;
 
-    /// <summary>Whether a worker must drop the events that it has read under this registration.</summary>
+    /// <summary>
+    /// Whether a worker must discard the events that it read under the registration <paramref name="read"/>, because retained events were
+    /// erased since.
+    /// </summary>
     public bool MustRestart(Registration read) => Registrations.Any(latest =>
         latest.RaftId == read.RaftId && latest.ModifiedAt > read.ModifiedAt && latest.CopyErasures != read.CopyErasures);
 
@@ -124,11 +135,11 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         LogChange();
     }
 
-    /// <summary>One problem must not hide another, because a decision accepts them all.</summary>
+    /// <summary>Combines problems so that none hides another, because an operator's decision accepts all of them.</summary>
     private static ProjectionProblem? Join(params ProjectionProblem?[] problems) => problems.Aggregate((first, next) =>
         first is null || next is null ? first ?? next : first with { Text = $"{first.Text} {next.Text}" });
 
-    /// <summary>The workers log their own errors.</summary>
+    /// <summary>Logs the process's problem when it changes. The workers log their own errors.</summary>
     private void LogChange()
     {
         var problem = Join(Halt, OtherStore, Defect, Failure);

@@ -7,46 +7,51 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>Projects the events of some slices. After any error it begins again from its stored offsets, so it misses no event.</summary>
+/// <summary>
+/// Runs a projection for one range of slices (hash partitions of the persistence IDs). It claims the range's offsets, runs a live query
+/// from them, and passes the events to the handler through a <see cref="BatchRunner"/>. After any error, it backs off and restarts from the
+/// stored offsets, so it never misses an event.
+/// </summary>
 internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix, SliceRange slices)
 {
     private readonly Backoff _pauses = new(plan.MinBackoff, plan.MaxBackoff);
     private readonly BatchRunner _batches = new(plan, slices);
     private readonly LostOffsets _lost = new(plan.Journal);
 
-    /// <summary>The offsets that an operator has skipped, by the name of their cluster.</summary>
+    /// <summary>The offsets of the events that an operator has chosen to skip, by cluster name.</summary>
     private readonly ConcurrentDictionary<string, IReadOnlyList<long>> _skipped = [];
 
-    /// <summary>The registration that the current query has read first, by the name of its cluster.</summary>
+    /// <summary>The first registration that the current query has read from each cluster, by cluster name.</summary>
     private readonly ConcurrentDictionary<string, Registration> _registrations = [];
 
-    /// <summary>In UTC ticks: the time of the oldest unhandled event, or of a start or failure. Zero if caught up.</summary>
+    /// <summary>The UTC ticks of the oldest unhandled event, or of the last start or failure. Zero if the worker has caught up.</summary>
     private long _behindSince = Scheduler.UtcNow.Ticks;
 
     private long _progressedAt = Scheduler.Time.GetTimestamp();
     private volatile bool _hasCaughtUp;
 
-    /// <summary>The events that the handler has, for an error.</summary>
+    /// <summary>The events that the handler is processing, for error messages.</summary>
     private List<FoundEvent> _batch = [];
 
     /// <inheritdoc cref="ProjectionStatus.MustRestart"/>
     public Func<Registration, bool> MustRestart { get; init; } = _ => false;
 
-    /// <summary>Why the worker has not made progress since it last failed, or null.</summary>
+    /// <summary>The worker's last failure, or null if it has made progress since.</summary>
     public ProjectionProblem? Problem { get; private set; }
 
-    /// <summary>False until its first read has shown how far behind it is.</summary>
+    /// <summary>False until the first read has shown how far behind the worker is.</summary>
     public bool KnowsLag { get; private set; }
 
     public TimeSpan Lag =>
         Volatile.Read(ref _behindSince) is not 0 and var since ? new(Math.Max(0, Scheduler.UtcNow.Ticks - since)) : TimeSpan.Zero;
 
-    /// <summary>Whether it makes progress through the events that were there at its start, as in a rebuild.</summary>
+    /// <summary>Whether the worker is still making progress through the backlog that existed when it started, as in a rebuild.</summary>
     public bool IsCatchingUp =>
         !_hasCaughtUp && Problem is null && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _progressedAt)) <= plan.MaxLag;
 
-    /// <param name="stop">Ends the work after the current batch.</param>
-    /// <param name="abort">Ends that batch too. <paramref name="stop"/> must be cancelled then.</param>
+    /// <summary>Handles events until it is stopped.</summary>
+    /// <param name="stop">Stops the worker after the current batch.</param>
+    /// <param name="abort">Also cancels the current batch. <paramref name="stop"/> must be cancelled with it.</param>
     public async Task RunAsync(CancellationToken stop, CancellationToken abort)
     {
         while (!stop.IsCancellationRequested)
@@ -70,7 +75,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             await _pauses.PauseAsync(stop).AnyContext();
         }
 
-        // An aborted batch has cancelled both tokens.
+        // Use a new token, because an aborted batch has cancelled both of the others.
         using var timeout = new CancellationTokenSource(plan.Store.Leases.LeaveTimeout, Scheduler.Time);
         await _batches.Running.SettleAsync(isDropping: true, timeout.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
@@ -96,7 +101,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
 
     private async Task WorkAsync(CancellationToken stop, CancellationToken abort)
     {
-        // A claim that was given up could arrive later, and fence the next worker.
+        // Do not cancel the claim on stop: an abandoned request could still arrive later, and fence the next worker.
         var offsets = await WorkerOffsets.ClaimAsync(plan.Store, offsetPrefix, slices, abort).AnyContext();
         var queries = new SlicedQueries(plan.Journal, IsLive: true)
         {
@@ -110,7 +115,8 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
                 List<FoundEvent> events = [.. page];
                 if (events.Count == 0) OnCaughtUp();
 
-                // A position that is ahead of the query must not hide the events that follow a restore.
+                // Slices whose stored offset is ahead of the query skip events. Check those offsets once per cluster and restore, so that a
+                // lost offset does not hide the events written after the restore.
                 foreach (var found in offsets.Positions.Count > 1 ? events : [])
                 {
                     if (checkedEras.Add((found.Cluster, Epoch.GetMark(found.Offset)))
@@ -123,7 +129,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         }
         catch (UnknownOffsetException unknown) when (_batch.Count == 0)
         {
-            // At a restore, the query can have been ahead of the stored offsets.
+            // The query may have been ahead of the stored offsets when the restore happened, so check those too.
             if (plan.ContinuesAfterRestore) await _lost.RewindAsync(offsets, unknown.Cluster, stop).AnyContext();
             if (await _lost.FindAsync(offsets.Positions, unknown.Cluster, stop).AnyContext() is { } loss)
                 throw new QuorumException(QuorumError.Refused, plan.Remedies.UnknownOffsets, loss);
@@ -163,7 +169,10 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     private bool IsSkipped(FoundEvent found) =>
         _skipped.TryGetValue(plan.Journal.Current!.Parts[found.Cluster].Name, out var offsets) && offsets.Contains(found.Offset);
 
-    /// <summary>An import halts the projection before it stores events. So this read, which follows theirs, keeps them out.</summary>
+    /// <summary>
+    /// Checks the registration, and returns the deleted events that are retained for the projection. An import stops the projection before
+    /// it stores events, and this check follows the query's read, so imported events never reach the handler unnoticed.
+    /// </summary>
     private async Task<List<FoundEvent>> ReadKeptAsync(JournalPart part, long after, long last, CancellationToken stop)
     {
         var reader = new StoreReader(part.Other, waitsForQuorum: true);

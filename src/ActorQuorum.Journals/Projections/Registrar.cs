@@ -4,9 +4,14 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Follows a projection's registration in one cluster, so a cluster that is down delays no other. One process also <i>reports</i>: it
-/// copies the position there, frees the events that were kept, and carries out orders. Two reporters at once do no harm.
+/// Polls a projection's <see cref="Registration"/> (its state as stored in the journal) in one cluster. Each cluster has its own instance,
+/// so that a cluster that is down delays no other.
 /// </summary>
+/// <remarks>
+/// One process of the projection also acts as the reporter: it copies the current position and status into the registration, frees the
+/// retained deleted events that have been handled, and carries out an operator's orders to resume or reposition. Two simultaneous reporters
+/// do no harm.
+/// </remarks>
 internal sealed class Registrar(ProjectionPlan plan, int cluster)
 {
     private static readonly TimeSpan s_pauseAfterRefusal = TimeSpan.FromSeconds(10);
@@ -18,13 +23,13 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
 
     public ProjectionProblem? Problem { get; private set; }
 
-    /// <summary>The last round. It does not throw.</summary>
+    /// <summary>The current or last poll. It does not throw.</summary>
     public Task Round { get; private set; } = Task.CompletedTask;
 
     /// <summary>The age of <see cref="Latest"/>.</summary>
     public TimeSpan Age => Latest is null ? TimeSpan.MaxValue : Scheduler.Time.GetElapsedTime(Volatile.Read(ref _readAt));
 
-    /// <summary>Begins a round, unless one is running.</summary>
+    /// <summary>Starts a poll, unless one is running or the cluster has recently rejected the registration.</summary>
     public void Poll(ProjectionFolder folder, bool reports, CancellationToken stop)
     {
         var isRefused = _refusedAt is { } time && Scheduler.Time.GetElapsedTime(time) < s_pauseAfterRefusal;
@@ -49,7 +54,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         }
         catch (Exception e) when (e is StaleRouteException or WorkerReplacedException or OperationCanceledException)
         {
-            // The next round reads everything again.
+            // The next poll reads everything again.
         }
     }
 
@@ -63,7 +68,10 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         return Latest = stored;
     }
 
-    /// <summary>The folder must be newer than the registration. Otherwise a position from before an order could free events.</summary>
+    /// <summary>
+    /// Writes the position and status to the registration. <paramref name="folder"/> must have been read after <paramref name="stored"/>,
+    /// because a position from before an order could free events that are needed again.
+    /// </summary>
     private async Task ReportAsync(Registration stored, ProjectionFolder folder, CancellationToken stop)
     {
         if (!folder.Owns(stored)) return;
@@ -81,7 +89,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         if (!stored.Exists && (ownsOffsets || passed.TrueForAll(slices => slices.Offset == 0)))
             next = next with { Begun = (stored.RaftId, 0) };
 
-        // A read model that is restored together with its events contains no lost event that an import could repeat.
+        // A read model that was restored together with its events contains no lost event that an import could deliver again.
         if (plan.ContinuesAfterRestore && folder.RaftId == stored.RaftId && stored.Begun.RaftId != 0)
             next = next with { Begun = (stored.RaftId, stored.Begun.Erasures) };
         await stored.TryReplaceAsync(next, stop).AnyContext();
@@ -89,7 +97,10 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
             await KeptEvents.ReleaseAsync(await ReadAsync(stop).AnyContext(), stop).AnyContext();
     }
 
-    /// <summary>While the replicas of a rolling deploy have different queries, the slot retains all deleted events.</summary>
+    /// <summary>
+    /// Records a change of the query's tag. While the replicas of a rolling deployment have different queries, all deleted events are
+    /// retained.
+    /// </summary>
     private Registration FollowQuery(Registration stored, ProjectionFolder folder)
     {
         if (folder.HasOlderReplica) return stored;
@@ -98,7 +109,10 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         return stored with { Slot = stored.Slot with { Tag = isMixed ? null : plan.Tag }, Defects = stored.Defects | Defects.ChangedQuery };
     }
 
-    /// <summary>The folder must be older than the order. It is then outdated once a later order is carried out.</summary>
+    /// <summary>
+    /// Carries out an operator's order once all clusters have it and all workers have stopped. <paramref name="folder"/> must have been
+    /// read before the order, so that its write fails if a later order has been carried out meanwhile.
+    /// </summary>
     private async Task CarryOutAsync(ProjectionFolder folder, CancellationToken stop)
     {
         var parts = plan.Journal.Current!.Parts;

@@ -3,7 +3,10 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>Says why a projection needs a decision, and which command makes it. The programs and <c>aq</c> use the same words.</summary>
+/// <summary>
+/// The messages that explain why a projection needs an operator's decision, and which <c>aq journal projections</c> command resolves it.
+/// The application and <c>aq</c> share them, so that both use the same words.
+/// </summary>
 internal readonly record struct Remedies(string Name, string KeyPrefix)
 {
     public string Command =>
@@ -58,7 +61,10 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         return found.Count == 0 ? null : $"{string.Join(' ', found)} After a --stop, the first --continue only resumes it.";
     }
 
-    /// <summary>Returns null if the projection may work, once it has carried out its order. All replicas get the same result.</summary>
+    /// <summary>
+    /// Returns why the projection must stay stopped, or null if it may run once any pending order has been carried out. The result depends
+    /// only on the registration, so all replicas agree.
+    /// </summary>
     public string? FindHalt(Registration stored) => stored switch
     {
         { Halt: Halt.AfterImport } => $"It has stopped after an import, which can repeat events that it has handled. {StopAndDecide}.",

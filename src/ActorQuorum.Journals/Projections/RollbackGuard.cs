@@ -6,23 +6,30 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Stops a projection on all replicas when a rollback has lost events or offsets that its read model already reflects. Nothing in a cluster
-/// records what it has lost, so each running process remembers how far the projection had come, and compares that after its client has
-/// detected a rollback.
+/// Stops a projection on all replicas when a rollback has lost events or offsets that its read model already reflects. A rollback is a
+/// return of the cluster to older state under the same cluster ID, as when its data directories are restored from copies.
 /// </summary>
+/// <remarks>
+/// The cluster has no record of what it has lost, so each running process remembers the highest offsets that it has seen. When its client
+/// detects a rollback, the process checks that those offsets and their events still exist, and otherwise marks the
+/// <see cref="OffsetSource"/> as rolled back.
+/// </remarks>
 internal sealed class RollbackGuard(ProjectionPlan plan)
 {
-    /// <summary>More than writes add between two commits of a projection, and less than a start from copies usually skips.</summary>
+    /// <summary>
+    /// A jump in the revision above this size suggests a start from copied data directories, which skips revisions. Ordinary writes add far
+    /// fewer between two commits of a projection.
+    /// </summary>
     private const long MinSkippedRevisions = 500_000_000;
 
     private const string StartedFromCopies =
         "Its cluster has started from copied data directories since the offsets were last stored. If those files came from a backup, "
         + "rebuild the read model, because it may contain lost events. After a plain move, nothing is wrong.";
 
-    /// <summary>By cluster, the highest offset that this process has passed to the handler or has found stored.</summary>
+    /// <summary>The highest offset of each cluster that this process has passed to the handler or has found stored.</summary>
     private readonly ConcurrentDictionary<int, long> _reached = [];
 
-    /// <summary>A timestamp. Rollbacks that were detected up to then are resolved, or precede this process's work.</summary>
+    /// <summary>Rollbacks that were detected up to this timestamp are resolved, or happened before this process began to work.</summary>
     private long _resolvedAt;
 
     /// <summary>Whether workers must wait for <see cref="ResolveAsync"/>.</summary>
@@ -33,7 +40,10 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
 
     public void Start() => _resolvedAt = Scheduler.Time.GetTimestamp();
 
-    /// <summary>A new process has seen nothing, so it cannot tell restored files from moved ones. The operator can.</summary>
+    /// <summary>
+    /// Warns if the cluster has started from copied files since the offsets were stored. A new process remembers no offsets, so only the
+    /// operator can tell whether the files were restored or merely moved.
+    /// </summary>
     public void WarnOfEarlierSkip(ProjectionFolder folder)
     {
         var isSameCluster = folder.Source?.RaftId == folder.RaftId;
@@ -41,7 +51,7 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
             plan.Failed?.Invoke(new(StartedFromCopies));
     }
 
-    /// <summary>Records the events, and passes them to the projection's handler.</summary>
+    /// <summary>Records the events' offsets, and passes the events to the projection's handler.</summary>
     public Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> events, StoreTransaction writes, CancellationToken stop)
     {
         foreach (var found in events) Record(found.Cluster, found.Offset);
@@ -69,7 +79,7 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
         _reached.Clear();
         Volatile.Write(ref _resolvedAt, detectedAt);
 
-        // An import could repeat the lost events, unless the read model was rolled back together with them.
+        // An import could deliver the lost events again, unless the read model was rolled back together with them.
         Registration MarkLoss(Registration stored) =>
             plan.ContinuesAfterRestore && stored.RaftId == folder.RaftId ? stored : stored with { Begun = default };
     }
@@ -99,7 +109,8 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
             if (reached == 0) continue;
             if (!stored.Exists(next => next.Cluster == cluster && next.Offset >= reached)) return false;
 
-            // The event may have been deleted. Its offset is later in the same log, whereas a higher one may be from after the rollback.
+            // The event may have been deleted, but if exactly its offset is stored in the same cluster, the event was not lost, because the
+            // offset was written later in the same log. A higher offset could be from after the rollback.
             var isSameCluster = (await Registration.ReadAsync(part, plan.Name, stop).AnyContext()).RaftId == folder.RaftId;
             if (stored.Contains((cluster, reached)) && isSameCluster) continue;
             var queries = new JournalQueries(part.Unqueued, part.Keys, isLive: false);

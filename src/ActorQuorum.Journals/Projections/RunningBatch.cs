@@ -7,16 +7,20 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// The events that one worker is handling. An erasure in the same process cannot wait for them, because the handler may be awaiting that
-/// erasure. The worker then holds the only copy of an event, so the registration notes that until the batch is committed. If the
-/// batch fails or its lease ends instead, the note becomes a defect.
+/// Tracks the events that one projection worker is currently handling, so that an erasure in the same process does not deadlock with a
+/// handler that is awaiting that erasure.
 /// </summary>
+/// <remarks>
+/// Instead of waiting, the erasure deletes the event and leaves a marker in the projection's <see cref="Registration"/>, because the batch
+/// then holds the only copy. The marker is removed when the batch is committed. If the batch is discarded or its lease expires, the marker
+/// becomes a defect that tells the operator that the read model has missed an event.
+/// </remarks>
 internal sealed class RunningBatch(ProjectionPlan plan)
 {
-    /// <summary>Keeps a registration within its size limit. A further erasure reports that it has overtaken the projection.</summary>
+    /// <summary>Keeps a registration within its size limit. Beyond it, an erasure reports that the projection has missed events.</summary>
     private const int MaxNotes = 1000;
 
-    /// <summary>A handler that succeeds or fails within this time is waited for, including its retries.</summary>
+    /// <summary>An erasure waits this long for a batch, including its retries, before it assumes that the handler is blocked.</summary>
     private static readonly TimeSpan s_blockedAfter = TimeSpan.FromSeconds(1);
 
     private static readonly ConditionalWeakTable<JournalRouter, ConcurrentDictionary<RunningBatch, string>> s_running = [];
@@ -56,10 +60,13 @@ internal sealed class RunningBatch(ProjectionPlan plan)
         lock (_gate) return _events.Exists(found => found.Offset == offset && found.PersistenceId == id);
     }
 
-    /// <summary>Notes that an event is about to be erased. Returns false if the batch does not contain the event.</summary>
+    /// <summary>
+    /// Stores a marker for an event that is about to be erased. Returns false if the batch does not contain the event, or there are too
+    /// many markers.
+    /// </summary>
     public async Task<bool> TryMarkErasedAsync(JournalPart part, string id, long offset, CancellationToken stop)
     {
-        // The worker learns of the note first, so that it also removes one whose write seems to fail.
+        // Track the marker before writing it, so that the worker also removes one whose write only appears to have failed.
         lock (_gate)
         {
             if (!Contains(id, offset)) return false;
@@ -71,7 +78,7 @@ internal sealed class RunningBatch(ProjectionPlan plan)
         await Registration.ChangeAsync(part, plan.Name, AddNote, stop).AnyContext();
         if (isNoted && Contains(id, offset)) return true;
 
-        // The batch has ended meanwhile, so the caller decides from the projection's offsets.
+        // The batch has ended meanwhile or the marker did not fit, so the caller decides from the projection's offsets.
         await RemoveNoteAsync(part, offset, isCommitted: true, stop).AnyContext();
         return false;
 
@@ -82,9 +89,11 @@ internal sealed class RunningBatch(ProjectionPlan plan)
         }
     }
 
-    /// <summary>Removes the notes of committed events. No batch may be running.</summary>
-    /// <param name="isDropping">Whether the worker discards the events that it has read, which makes the other notes a defect.</param>
-    /// <param name="abort">Stops the work.</param>
+    /// <summary>Removes the markers of committed events. No batch may be running.</summary>
+    /// <param name="isDropping">
+    /// Whether the worker is discarding the events that it has read, which turns the remaining markers into a defect.
+    /// </param>
+    /// <param name="abort">Cancels the operation.</param>
     public async Task SettleAsync(bool isDropping, CancellationToken abort)
     {
         foreach (var (key, (part, isCommitted)) in _erased.Where(erased => isDropping || erased.Value.IsCommitted).ToList())

@@ -3,19 +3,22 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>The workers of one process. One task at a time changes them, and any thread can read <see cref="Workers"/>.</summary>
+/// <summary>
+/// Starts and stops the projection workers of one process, for <see cref="ProjectionProcess"/>. Only one task at a time may change the
+/// pool, but any thread can read <see cref="Workers"/>.
+/// </summary>
 /// <param name="plan">The projection.</param>
-/// <param name="onEnded">Is called when a worker has ended.</param>
+/// <param name="onEnded">Called when a worker has stopped.</param>
 internal sealed class WorkerCrew(ProjectionPlan plan, Action onEnded)
 {
     private readonly List<Member> _members = [];
 
     public IReadOnlyList<ProjectionWorker> Workers { get; private set; } = [];
 
-    /// <summary>The slices of all workers, also of those that are finishing their last batch.</summary>
+    /// <summary>The slices of all workers, including those that are finishing their last batch.</summary>
     public List<SliceRange> Slices => _members.ConvertAll(member => member.Slices);
 
-    /// <summary>Starts a worker. If the token is cancelled, it gives up its batch.</summary>
+    /// <summary>Starts a worker. Cancelling <paramref name="lost"/>, which signals the loss of the lease, aborts its batch.</summary>
     public void Start(string offsetPrefix, SliceRange slices, long lease, Func<Registration, bool> mustRestart, CancellationToken lost)
     {
         var worker = new ProjectionWorker(plan with { Lease = lease }, offsetPrefix, slices) { MustRestart = mustRestart };
@@ -25,7 +28,7 @@ internal sealed class WorkerCrew(ProjectionPlan plan, Action onEnded)
         _ = Scheduler.Run(() => RunAsync(member, lost));
     }
 
-    /// <summary>Asks the other workers to leave, and forgets those that have left.</summary>
+    /// <summary>Asks the workers whose slices are not in <paramref name="wanted"/> to stop, and removes those that have stopped.</summary>
     public void Keep(List<SliceRange> wanted)
     {
         foreach (var member in _members.Where(member => !wanted.Contains(member.Slices))) member.Dismissed.TrySetResult();

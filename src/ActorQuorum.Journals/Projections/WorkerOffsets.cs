@@ -4,13 +4,17 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// The stored offsets of one worker of a projection. The keys of a projection together have each slice once. A key is named after its
-/// first slice, and lists the positions of its slices. A worker begins by making one key of exactly its own slices. That write fences each
-/// worker that had any of them, whatever the number of workers was.
+/// Stores the offsets of one projection worker, and fences the workers that handled its slices (hash partitions of the persistence IDs)
+/// before.
 /// </summary>
+/// <remarks>
+/// A projection's offset keys together cover each slice exactly once. A key is named after its first slice, and lists the positions of its
+/// slices. A worker starts by splitting and merging keys until one key holds exactly its own slices. Every commit is a compare-and-swap on
+/// the worker's key, so that rewrite fences each earlier worker that had any of the slices, even if the number of workers has changed.
+/// </remarks>
 internal sealed class WorkerOffsets
 {
-    /// <summary>A transaction can have 128 conditions.</summary>
+    /// <summary>The number of keys that one transaction merges, which is below the limit of 128 conditions.</summary>
     private const int KeysPerStep = 100;
 
     private const string Repair = "Set a position with `aq journal projections`.";
@@ -27,7 +31,10 @@ internal sealed class WorkerOffsets
         Positions = positions;
     }
 
-    /// <summary>In the order of their slices. There are several until the slices of former workers have drawn level.</summary>
+    /// <summary>
+    /// The positions in the order of their slices. After taking over from several workers, there are several until the query has passed
+    /// them all.
+    /// </summary>
     public List<JournalPosition> Positions { get; private set; }
 
     /// <summary>The latest position from which a query returns all unhandled events.</summary>
@@ -62,7 +69,7 @@ internal sealed class WorkerOffsets
         }
     }
 
-    /// <summary>Returns the positions in all keys of a projection's offsets.</summary>
+    /// <summary>Parses all offset keys of a projection, and verifies that they cover each slice once.</summary>
     public static List<JournalPosition> Read(string prefix, IEnumerable<StoreEntry> entries)
     {
         List<JournalPosition> positions = [.. entries.SelectMany(Parse).DefaultIfEmpty(JournalPosition.Start)];
@@ -70,7 +77,7 @@ internal sealed class WorkerOffsets
         return positions;
     }
 
-    /// <summary>Adds the writes that give all slices one position, and so fence all workers.</summary>
+    /// <summary>Adds the writes that set one position for all slices, which fences all workers.</summary>
     public static void Replace(StoreTransaction writes, string prefix, JournalPosition position)
     {
         writes.Put(GetKey(prefix, 0), position.ToString());
@@ -84,7 +91,7 @@ internal sealed class WorkerOffsets
         return found.Offset <= Positions.Find(position => position.Slices.Contains(slice))!.GetOffset(found.Cluster);
     }
 
-    /// <summary>Returns the positions after all events up to a position of the query.</summary>
+    /// <summary>Returns the positions that result from handling all events up to the query's position <paramref name="reached"/>.</summary>
     public List<JournalPosition> Advance(JournalPosition reached) => Positions.ConvertAll(position => position with
     {
         PassedMoves = Math.Max(position.PassedMoves, reached.PassedMoves),
@@ -127,6 +134,7 @@ internal sealed class WorkerOffsets
         throw new InvalidDataException($"The keys below '{prefix}' do not have each slice once. {Repair}");
     }
 
+    /// <summary>Restricts the positions to the slices from <paramref name="first"/> to <paramref name="last"/>.</summary>
     private static List<JournalPosition> Cut(List<JournalPosition> positions, int first, int last) =>
     [
         .. positions.Where(position => position.Slices.Last >= first && position.Slices.First <= last).Select(position =>

@@ -3,21 +3,21 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Querying;
 
 /// <summary>
-/// Reads several sequences of pages at once, and returns whichever page comes first. Each sequence reads at most one page ahead, and one
-/// that waits delays no other.
+/// Merges several asynchronous sequences of pages, one per cluster of a journal, by returning whichever page arrives first. Each sequence
+/// reads at most one page ahead, and a stalled sequence delays no other.
 /// </summary>
-/// <param name="caller">Ends the reading with an exception.</param>
-/// <param name="outdated">Ends it without one.</param>
+/// <param name="caller">Cancels the merge with an exception.</param>
+/// <param name="outdated">Ends the merge without an exception, because the journal's map of clusters has changed.</param>
 internal sealed class Feeds<T>(CancellationToken caller, CancellationToken outdated) : IAsyncDisposable
     where T : class
 {
     private readonly CancellationTokenSource _ended = CancellationTokenSource.CreateLinkedTokenSource(caller, outdated);
     private readonly List<Feed> _feeds = [];
 
-    /// <summary>Whether the reading has ended because the map has changed.</summary>
+    /// <summary>Whether the merge has ended because the journal's map of clusters has changed.</summary>
     public bool IsOutdated { get; private set; }
 
-    /// <summary>The key of the sequence that gave the last page or exception.</summary>
+    /// <summary>The key of the sequence that produced the last page or exception.</summary>
     public int Key { get; private set; }
 
     public void Add(int key, Func<CancellationToken, IAsyncEnumerable<T>> open) =>
@@ -35,7 +35,7 @@ internal sealed class Feeds<T>(CancellationToken caller, CancellationToken outda
             var hasPage = await EndsWithPageAsync(moved).AnyContext();
             if (IsOutdated) return null;
 
-            // The sequence goes to the end of the list, so that a busy one cannot keep the others waiting.
+            // Move the sequence to the end of the list, so that a busy one cannot starve the others.
             _feeds.Remove(feed);
             feed.Moving = null;
             if (hasPage)

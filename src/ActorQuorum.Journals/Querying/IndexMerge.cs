@@ -5,14 +5,19 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Querying;
 
 /// <summary>
-/// Reads an index of all clusters, under one version of the map. A cluster's events follow only after those that its slices had in
-/// earlier clusters. The view has all seals that these events depend on, so one pass over each earlier cluster covers them. A cluster
-/// with a newer map returns nothing more. The caller then begins again from <see cref="Position"/>.
+/// Merges an event index (all events, or one tag) of all clusters of a journal into one stream that keeps each persistence ID's events in
+/// order.
 /// </summary>
-/// <param name="view">The map.</param>
-/// <param name="start">Where to begin.</param>
-/// <param name="open">Queries a cluster from an offset. An empty page says that the query has caught up.</param>
-/// <param name="cancellationToken">Stops the query.</param>
+/// <remarks>
+/// When slices (hash partitions of the IDs) move, their earlier events stay in the source cluster, which is sealed against further writes
+/// for them. A destination cluster is therefore opened only after the sources of its moves have been read to their end once. The merge is
+/// valid for one version of the map. If a cluster has a newer map, the merge ends, and the caller starts a new one from
+/// <see cref="Position"/>.
+/// </remarks>
+/// <param name="view">The map of the journal's clusters and moves.</param>
+/// <param name="start">The position to resume from.</param>
+/// <param name="open">Queries a cluster from an offset. An empty page means that the query has caught up.</param>
+/// <param name="cancellationToken">Cancels the query.</param>
 internal sealed class IndexMerge(
     JournalView view, JournalPosition start, Func<JournalPart, long, CancellationToken, IAsyncEnumerable<IEnumerable<FoundEvent>>> open,
     CancellationToken cancellationToken) : IAsyncDisposable
@@ -27,19 +32,25 @@ internal sealed class IndexMerge(
 
     public JournalPosition Position { get; private set; } = start;
 
-    /// <summary>Whether the query has returned events. Nobody knows then which of them its reader has handled.</summary>
+    /// <summary>
+    /// Whether the query has returned events. If so, an error cannot suggest an offset to resume from, because it is unknown which of them
+    /// the consumer has handled.
+    /// </summary>
     public bool HasReturned { get; set; }
 
-    /// <summary>Whether an empty list is returned whenever a cluster has no more events, once each has caught up.</summary>
+    /// <summary>Whether to return an empty list each time a cluster runs out of events, once all clusters have caught up.</summary>
     public bool ReportsCatchingUp { get; init; }
 
     /// <inheritdoc cref="Feeds{T}.IsOutdated"/>
     public bool IsOutdated => _feeds.IsOutdated;
 
-    /// <summary>Whether an offset alone says where to resume. Programs from the time of one cluster rely on that.</summary>
+    /// <summary>Whether a plain number suffices as the offset. Applications that were written for a single cluster rely on that.</summary>
     private bool IsPlain => view.Map is null && Position.Slices == SliceRange.All;
 
-    /// <summary>Checks the offsets before any cluster returns events. One that does not answer soon is checked when it is read.</summary>
+    /// <summary>
+    /// Validates the starting offsets before any cluster returns events. A cluster that does not respond within a second is validated when
+    /// it is read.
+    /// </summary>
     public async Task RequireIssuedAsync(Func<JournalPart, long, Task> require)
     {
         var clusters = _waiting.FindAll(cluster => Position.GetOffset(cluster) > 0);
@@ -50,7 +61,7 @@ internal sealed class IndexMerge(
                 throw Explain(unknown, cluster);
     }
 
-    /// <summary>Returns null at the end, or when the map has changed.</summary>
+    /// <summary>Returns the next page of events, or null at the end or when the map has changed.</summary>
     public async Task<List<FoundEvent>?> NextAsync()
     {
         while (true)
@@ -70,7 +81,9 @@ internal sealed class IndexMerge(
 
     private bool IsPassed(SliceMove move) => !move.LeavesData || !Concerns(move) || _caughtUp.Contains(move.From);
 
-    /// <summary>All moves to a cluster come before those from it, so no clusters wait for each other.</summary>
+    /// <summary>
+    /// Opens the clusters whose incoming moves have all been passed. All moves to a cluster precede those from it, so this cannot deadlock.
+    /// </summary>
     private void OpenReadyClusters()
     {
         var passed = Position.PassedMoves;

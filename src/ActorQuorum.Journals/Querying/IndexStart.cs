@@ -3,15 +3,21 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Querying;
 
-/// <summary>Finds the position for a query that begins near the end, or at a time.</summary>
-/// <param name="view">The map.</param>
-/// <param name="slices">The slices of the query.</param>
-/// <param name="open">Returns the current queries of a cluster.</param>
+/// <summary>
+/// Finds the starting position, across all clusters of a journal, for a query that begins a number of events before the end or at a point
+/// in time.
+/// </summary>
+/// <param name="view">The map of the journal's clusters.</param>
+/// <param name="slices">The slices (hash partitions of the persistence IDs) that the query reads.</param>
+/// <param name="open">Creates the non-live queries of a cluster.</param>
 internal sealed class IndexStart(JournalView view, SliceRange slices, Func<JournalPart, JournalQueries> open)
 {
     private readonly List<int> _clusters = view.FindClusters(slices);
 
-    /// <summary>Takes the last events of each cluster, and gives the oldest back until few enough are left.</summary>
+    /// <summary>
+    /// Returns the position before the last <paramref name="count"/> events. It takes that many from each cluster, and then skips the
+    /// oldest by timestamp until <paramref name="count"/> remain.
+    /// </summary>
     public async Task<JournalPosition> FromEndAsync(string? tag, int count, CancellationToken cancellationToken)
     {
         var position = JournalPosition.Start.For(slices);
@@ -37,12 +43,15 @@ internal sealed class IndexStart(JournalView view, SliceRange slices, Func<Journ
         return position;
     }
 
-    /// <summary>Passes the earlier events of each cluster. With one cluster, the query does that itself.</summary>
+    /// <summary>
+    /// Returns the position after each cluster's events that are older than <paramref name="ticks"/>. With a single cluster it returns the
+    /// start, and the query skips those events itself.
+    /// </summary>
     public async Task<JournalPosition> AtAsync(string? tag, long ticks, CancellationToken cancellationToken)
     {
         var position = JournalPosition.Start.For(slices);
 
-        // A program learns of a new map only from an answer.
+        // Send one request anyway, because a client learns that the journal has gained clusters only from a response.
         if (view.Map is null) await open(view.Parts[0]).ReadOffsetsAsync(cancellationToken).AnyContext();
         foreach (var cluster in view.Map is null ? [] : _clusters)
         {

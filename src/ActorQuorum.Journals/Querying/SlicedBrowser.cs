@@ -4,10 +4,13 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Querying;
 
-/// <summary>Adds up what the <see cref="JournalBrowser"/> finds in each cluster.</summary>
+/// <summary>
+/// Lists and measures the contents of a journal across all its clusters, for the operator commands and exports, by combining the results of
+/// a <see cref="JournalBrowser"/> for each cluster.
+/// </summary>
 internal sealed class SlicedBrowser(JournalRouter router)
 {
-    /// <summary>An id can appear once for each cluster.</summary>
+    /// <summary>Lists the persistence IDs that have snapshots. An ID can appear once per cluster.</summary>
     public async IAsyncEnumerable<KeyName> ListSnapshotIdsAsync()
     {
         foreach (var part in (await router.RequireAllAsync(CancellationToken.None).AnyContext()).Parts)
@@ -15,7 +18,10 @@ internal sealed class SlicedBrowser(JournalRouter router)
                 yield return id;
     }
 
-    /// <summary>The cluster in which such an id began no longer lists it if a restore has lost its events.</summary>
+    /// <summary>
+    /// Lists the persistence IDs that have moved to a later cluster. Their original cluster no longer lists them if a restore has lost
+    /// their events.
+    /// </summary>
     public async IAsyncEnumerable<KeyName> ListMovedIdsAsync()
     {
         foreach (var part in (await router.RequireAllAsync(CancellationToken.None).AnyContext()).Parts.Skip(1))

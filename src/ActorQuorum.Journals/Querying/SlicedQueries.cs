@@ -6,12 +6,16 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Querying;
 
-/// <summary>Runs the <see cref="JournalQueries"/> of all clusters as one query. Only the events of one id have an order.</summary>
+/// <summary>
+/// Runs the Akka.Persistence queries over a journal that is sharded across clusters by slices (hash partitions of the persistence IDs), by
+/// combining the <see cref="JournalQueries"/> of each cluster. Events are ordered only within one persistence ID. When slices move, a
+/// running query continues from its position under the new map of clusters.
+/// </summary>
 internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
 {
     private const int MapChanges = -1;
 
-    /// <summary>Limits all queries except the one for a persistence id.</summary>
+    /// <summary>The slices that are queried. The query for a single persistence ID ignores this.</summary>
     public SliceRange Slices { get; init; } = SliceRange.All;
 
     /// <inheritdoc cref="ChainReader.ToleratesHoles"/>
@@ -73,11 +77,16 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         }
     }
 
-    /// <summary>Begins with the last events. Among several clusters, the timestamps decide which those are.</summary>
+    /// <summary>
+    /// Starts with the last <paramref name="count"/> events. Across several clusters, timestamps decide which events those are.
+    /// </summary>
     public IAsyncEnumerable<IEnumerable<FoundEvent>> FromEndAsync(string? tag, int count) =>
         FromFoundAsync(tag, (start, token) => start.FromEndAsync(tag, count, token));
 
-    /// <summary>Begins with the first event of a time or later. Writers' clocks differ, so every event after it is returned.</summary>
+    /// <summary>
+    /// Starts with the first event whose timestamp is at least <paramref name="ticks"/>. Every later event is returned too, whatever its
+    /// timestamp, because writers' clocks differ.
+    /// </summary>
     public IAsyncEnumerable<IEnumerable<FoundEvent>> FromTimeAsync(string? tag, long ticks)
     {
         var hasBegun = false;
@@ -85,7 +94,10 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
             .Select(page => page.Where(found => (hasBegun |= found.Event.Timestamp >= ticks) || found.Event.Damage is not null));
     }
 
-    /// <summary>An id is listed by the cluster in which it began. So these queries go on when the map changes.</summary>
+    /// <summary>
+    /// Returns the persistence IDs. Each is listed by the cluster in which it began, so a change of the map only adds clusters, without
+    /// restarting the query.
+    /// </summary>
     public async IAsyncEnumerable<IEnumerable<string>> PersistenceIdsAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -155,7 +167,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         {
             var reader = new ChainReader(Router, isUrgent: false) { ToleratesHoles = ToleratesHoles };
             var place = await reader.FindAsync(id, cancellationToken).AnyContext();
-            // Accepting a restored cluster changes the map, so the query begins again here.
+            // Accepting a restored cluster changes the map, which restarts the query here. Check that the last returned event has survived.
             if (IsLive && !await reader.HasAsync(place, returned, cancellationToken).AnyContext())
             {
                 throw new UnknownOffsetException(
@@ -187,7 +199,10 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
             view => find(new(view, Slices, part => Open(view, part, isLive: false)), cancellationToken), cancellationToken).AnyContext();
     }
 
-    /// <summary>A position can come from a process that has a newer map.</summary>
+    /// <summary>
+    /// Verifies that the journal has the clusters and moves that a position refers to. It refreshes the map first if necessary, because the
+    /// position can come from a process with a newer one.
+    /// </summary>
     private async Task RequireKnownAsync(JournalPosition position, CancellationToken cancellationToken)
     {
         QuorumException? failure = null;
@@ -219,7 +234,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         while (!await TryAsync(step, cancellationToken).AnyContext()) cancellationToken.ThrowIfCancellationRequested();
     }
 
-    /// <summary>A live query waits for a cluster that cannot answer. This returns false after a pause then.</summary>
+    /// <summary>
+    /// Runs a step. If a live query meets a temporarily unavailable cluster, this pauses and returns false, so that the caller retries.
+    /// </summary>
     private async Task<bool> TryAsync(Func<Task> step, CancellationToken cancellationToken)
     {
         try

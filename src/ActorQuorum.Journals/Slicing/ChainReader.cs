@@ -5,10 +5,13 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Slicing;
 
-/// <summary>Reads the events of one persistence id, from all clusters that have some.</summary>
+/// <summary>
+/// Reads the events of one persistence ID from its chain: the clusters that have owned the ID, each of which holds a consecutive range of
+/// its events. Recoveries, queries and exports use it, and it reports a gap when a restore has removed events from an earlier cluster.
+/// </summary>
 internal sealed class ChainReader(JournalRouter router, bool isUrgent)
 {
-    /// <summary>Whether reading passes over events that an earlier cluster has lost.</summary>
+    /// <summary>Whether reads skip the events that an earlier cluster has lost, instead of failing.</summary>
     public bool ToleratesHoles { get; init; }
 
     /// <summary>In a recovery, the sequence number of the actor's snapshot, or zero without one. Null for other readers.</summary>
@@ -20,7 +23,10 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     public async Task<long> ReadHighestAsync(string persistenceId, CancellationToken cancellationToken) =>
         (await FindAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext()).RequireNotErasing().Record.Head;
 
-    /// <summary>Returns the events between two inclusive bounds. The upper one must not exceed a head that was read before.</summary>
+    /// <summary>
+    /// Returns the events between two inclusive sequence numbers. <paramref name="to"/> must not exceed a highest sequence number that was
+    /// read before.
+    /// </summary>
     public async IAsyncEnumerable<List<StoredEvent>> ReadAsync(
         KeyName id, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -29,14 +35,16 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         await foreach (var page in ReadAsync(place, from, to, cancellationToken).AnyContext()) yield return page;
     }
 
-    /// <summary>Does the same for a record that was read before.</summary>
+    /// <summary>
+    /// Returns the events between two inclusive sequence numbers, given the ID's record that the caller has already read.
+    /// </summary>
     public async IAsyncEnumerable<List<StoredEvent>> ReadAsync(
         IdPlace place, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var chain = await FindChainAsync(place, from, to, cancellationToken).AnyContext();
         while (FindObstacle(chain) is { } problem && !ToleratesHoles)
         {
-            // A delete between the reads of two clusters looks like a loss.
+            // A delete between the reads of two clusters looks like data loss, so read the record again to tell them apart.
             var now = await FindAsync(place.Id, cancellationToken).AnyContext();
             if (HasSameEvents(place.Record, now.Record, from)) throw problem;
             if (SnapshotAt is not null || now.Record.DeletedTo < chain.LostTo) throw RecordErrors.Changed();
@@ -54,12 +62,15 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         {
             await foreach (var page in GetReader(part).ReadAsync(id, first, last, cancellationToken).AnyContext()) yield return page;
 
-            // An empty cluster at the same address would have answered without events.
+            // Verify the cluster's identity, because an empty cluster at the same address would also have returned no events.
             if (part.IsMapped) await router.VerifyAsync(part, cancellationToken).AnyContext();
         }
     }
 
-    /// <summary>Leaves out the deleted events. If the map changes meanwhile, the record stays valid, because events never move.</summary>
+    /// <summary>
+    /// Finds which clusters hold the undeleted events in a range. The record stays valid if the map changes meanwhile, because events never
+    /// move.
+    /// </summary>
     public Task<EventChain> FindChainAsync(IdPlace place, long from, long to, CancellationToken cancellationToken) => router.RunAsync(
         view =>
         {
@@ -68,17 +79,23 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         },
         cancellationToken);
 
-    /// <summary>Reads a record again. Returns null unless its events from a number on are the same, apart from new ones.</summary>
+    /// <summary>
+    /// Reads the ID's record again. Returns null if the last writer has changed, or if events from <paramref name="from"/> on have been
+    /// deleted or lost.
+    /// </summary>
     public async Task<IdRecord?> ReadAgainAsync(IdPlace place, long from, CancellationToken cancellationToken)
     {
         var (_, part, _, now) = await FindAsync(place.Id, cancellationToken).AnyContext();
 
-        // If a writer has continued the id in another cluster, its record there can lack a delete that came before.
+        // If the ID has written to a new cluster meanwhile, the record there can lack an earlier delete.
         if (part.Name != place.Part.Name && now.Head != place.Record.Head) return null;
         return HasSameEvents(place.Record, now, from) ? now : null;
     }
 
-    /// <summary>Whether the snapshot that replaces the deleted events is missing by no fault, because somebody has deleted it.</summary>
+    /// <summary>
+    /// Whether the snapshot that replaced the deleted events was deleted on purpose. That is the case if it is missing from the same
+    /// cluster as the record, because a restore could not lose it alone.
+    /// </summary>
     public async Task<bool> IsSnapshotDeletedAsync(IdPlace place, CancellationToken cancellationToken)
     {
         if (!place.Record.IsSnapshotBeside || !place.IsAtOwner) return false;
@@ -94,7 +111,10 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         return !found && await ReadAgainAsync(place, from: 0, cancellationToken).AnyContext() is not null;
     }
 
-    /// <summary>Whether the id's events include this one. It asks a cluster only if the record cannot tell.</summary>
+    /// <summary>
+    /// Whether the ID's history is consistent with the event <paramref name="wanted"/>. It reads the stored event only if the record alone
+    /// cannot decide.
+    /// </summary>
     public async Task<bool> HasAsync(IdPlace place, EventMark wanted, CancellationToken cancellationToken)
     {
         if (wanted.IsIn(place.Record) is { } known) return known;
@@ -102,7 +122,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         if (chain.UnmovedRecord is { } unmoved) return wanted.IsIn(unmoved) != false;
         if (chain.Problem is not null)
         {
-            // The event may have just been deleted. And the record of a moved id can lack the mark that would have confirmed it.
+            // The event may just have been deleted. Also, the record of a moved ID can lack the writer that would have confirmed the event.
             var now = await ReadAgainAsync(place, wanted.SequenceNr + 1, cancellationToken).AnyContext();
             if (now?.DeletedTo == wanted.SequenceNr) return wanted.IsIn(now) == true;
             return place.Record.Earlier is { Writer: 0 } earlier && earlier.Head == wanted.SequenceNr;
@@ -117,12 +137,15 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
 
         if (isFound) return true;
 
-        // A missing event contradicts nothing. If it was deleted since the record was read, the record now has its mark.
+        // A missing event is no contradiction. If it was deleted since the record was read, the new record identifies its writer.
         var latest = (await FindAsync(place.Id, cancellationToken).AnyContext()).Record;
         return !latest.IsErasing && wanted.IsIn(latest) != false;
     }
 
-    /// <summary>Unlike <see cref="HasAsync"/>, it needs a proof. A delete of version 0.11, or up to a gap, can leave no mark.</summary>
+    /// <summary>
+    /// Like <see cref="HasAsync"/>, but requires positive evidence, so it returns false for a deleted event whose writer was not recorded,
+    /// as after a delete by version 0.11 or up to a gap.
+    /// </summary>
     public async Task<bool> ConfirmsAsync(IdPlace place, EventMark wanted, CancellationToken cancellationToken)
     {
         var stored = place.Record;
@@ -133,12 +156,12 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
             if (stored.DeletedTo < wanted.SequenceNr) return true;
         }
 
-        // Earlier releases have stored no marks at all.
+        // Older releases stored no writer fingerprints at all.
         return stored.DeletedTo == wanted.SequenceNr
             && (wanted.Writer == stored.DeletedWriter || wanted.Writer == stored.Writer || stored is { DeletedWriter: 0, Writer: 0 });
     }
 
-    /// <summary>Returns the offset of an event within its cluster, or null if it is deleted or damaged.</summary>
+    /// <summary>Returns the offset of an event within its cluster, or null if the event is deleted or corrupt.</summary>
     public async Task<long?> FindOffsetAsync(IdPlace place, long sequenceNr) =>
         await FindChainAsync(place, sequenceNr, sequenceNr, CancellationToken.None).AnyContext() is { Stretches: [var only] }
             ? await GetReader(only.Part).FindOffsetAsync(place.Id, sequenceNr).AnyContext()

@@ -2,7 +2,10 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Slicing;
 
-/// <summary>The errors for a cluster that is not what the map or the setup says.</summary>
+/// <summary>
+/// Creates the errors for a cluster of a multi-cluster journal that is not the one that the journal's map or the application's setup
+/// expects, for example because it was restored, emptied or swapped with another. Each message names the remedy.
+/// </summary>
 internal static class ClusterErrors
 {
     public static QuorumException NoShare(JournalPart part) => Refuse(

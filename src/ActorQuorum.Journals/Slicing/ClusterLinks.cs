@@ -3,17 +3,20 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Slicing;
 
-/// <summary>A program's connections to the clusters of its journals. Each has its own queue, so that an outage stops no other.</summary>
-/// <param name="named">The clusters that the setup names.</param>
-/// <param name="connect">Connects to a cluster that only a map names. The caller disposes the connection.</param>
+/// <summary>
+/// An application's connections to the clusters of its journals. Each cluster has its own <see cref="RequestQueue"/>, so that an outage of
+/// one does not block requests to the others.
+/// </summary>
+/// <param name="named">The clusters that the application has configured, by name.</param>
+/// <param name="connect">Connects to a cluster that is known only from a journal's map. The caller disposes the connection.</param>
 internal sealed class ClusterLinks(IReadOnlyDictionary<string, QuorumStore> named, Func<JournalCluster, QuorumStore>? connect = null)
 {
     private readonly Dictionary<(string Name, string Endpoints), (QuorumStore Store, RequestQueue Queue)> _links = [];
 
     public IEnumerable<string> Names => named.Keys.Order(StringComparer.Ordinal);
 
-    /// <summary>Returns the way to a cluster: with and without its queue.</summary>
-    /// <exception cref="QuorumException">Neither the setup nor the map says where the cluster is.</exception>
+    /// <summary>Returns a cluster's store and its request queue, connecting on first use.</summary>
+    /// <exception cref="QuorumException">Neither the configuration nor the map has endpoints for the cluster.</exception>
     public (QuorumStore Store, RequestQueue Queue) Get(JournalCluster cluster)
     {
         var store = named.GetValueOrDefault(cluster.Name);
@@ -27,7 +30,10 @@ internal sealed class ClusterLinks(IReadOnlyDictionary<string, QuorumStore> name
 
     public bool IsNamed(string cluster) => named.ContainsKey(cluster);
 
-    /// <summary>Returns the way to the endpoints in the map, whatever the setup says. Null if there is none.</summary>
+    /// <summary>
+    /// Returns connections that use the endpoints recorded in the map, ignoring the configuration. Returns null if the cluster has none, or
+    /// if connecting by endpoints is not supported.
+    /// </summary>
     public ClusterLinks? FindRecorded(JournalCluster cluster) =>
         connect is null || cluster.Endpoints.Length == 0 ? null : new(new Dictionary<string, QuorumStore>(), connect);
 

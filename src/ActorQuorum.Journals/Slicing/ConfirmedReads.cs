@@ -7,9 +7,13 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
-/// Reads from one cluster, and makes sure that it was the right one, with no newer map than the view. All reads see the same
-/// <see cref="Share"/>. From feature level 10, the cluster checks that itself. Otherwise a read of the share follows each read.
+/// Reads from one cluster of a journal, and guarantees that the response came from the expected cluster while its share (its identity and
+/// slice assignment) was still the one that the caller routed by.
 /// </summary>
+/// <remarks>
+/// From feature level 10, each request carries a token of the share, which the cluster checks itself. Below that level, the share is read
+/// again after each read.
+/// </remarks>
 internal sealed class ConfirmedReads
 {
     private readonly JournalRouter _router;
@@ -25,10 +29,13 @@ internal sealed class ConfirmedReads
         Reader = new(store) { Send = share is null ? null : SendAsync };
     }
 
-    /// <summary>Null for a journal on one cluster, which refuses these reads as soon as it has a map.</summary>
+    /// <summary>
+    /// The share that all reads are checked against. Null for a journal on a single cluster, which rejects these reads by itself once it
+    /// has become part of several.
+    /// </summary>
     public JournalShare? Share { get; }
 
-    /// <summary>It throws a <see cref="StaleRouteException"/> if the share has changed.</summary>
+    /// <summary>The reader, which throws <see cref="StaleRouteException"/> if the share has changed.</summary>
     public StoreReader Reader { get; }
 
     public static async ValueTask<ConfirmedReads> OpenAsync(
@@ -39,7 +46,9 @@ internal sealed class ConfirmedReads
         return share?.Version > view.Version ? throw new StaleRouteException() : new(router, part, store, share);
     }
 
-    /// <summary>Whether this cluster has the record of each id in the slice that has one in an earlier cluster.</summary>
+    /// <summary>
+    /// Whether this cluster has received the records of all IDs in the slice from its former owners, so that those need not be consulted.
+    /// </summary>
     public bool IsSettled(KeyName id) => Share?.IsSettled(Slices.Of(id)) ?? true;
 
     public async Task<IdRecord> ReadRecordAsync(KeyName id, CancellationToken cancellationToken) =>
@@ -59,7 +68,7 @@ internal sealed class ConfirmedReads
         if (isChecked) request.Revision = share.Token;
         var answer = await _store.RangeAsync(request, cancellationToken).AnyContext();
 
-        // A restored cluster has the same share, but another Raft id.
+        // A restored cluster has the same share but a different Raft cluster ID.
         if (isChecked && _part.GetRaftId(answer.Response) == share.RaftId) return answer;
         var current = await ReadShareAsync(_router, _part, _store, cancellationToken).AnyContext();
         return !isChecked && current?.Token == share.Token ? answer : throw new StaleRouteException();

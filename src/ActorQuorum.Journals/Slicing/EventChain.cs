@@ -3,24 +3,33 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Slicing;
 
-/// <summary>The events of an id that one cluster has, between two inclusive bounds.</summary>
+/// <summary>The events of a persistence ID that one cluster holds, between two inclusive sequence numbers.</summary>
 internal readonly record struct Stretch(JournalPart Part, IdRecord Record, long First, long Last);
 
-/// <summary>The clusters that have some events of an id. Each record names the previous cluster, and what that one must have.</summary>
-/// <param name="Stretches">The clusters, oldest first. They end at the first one that has lost events.</param>
-/// <param name="LostTo">The last event that is lost, or zero.</param>
-/// <param name="Problem">Why the events do not give a true state, or null.</param>
+/// <summary>Where the events of a persistence ID are stored after it has moved between clusters.</summary>
+/// <remarks>
+/// The ID's record in each cluster names the previous cluster and the last event that it must have. <see cref="FindAsync"/> follows these
+/// links backwards from the newest record, and checks each one, which reveals events that a restore has lost.
+/// </remarks>
+/// <param name="Stretches">
+/// The range of events in each cluster, oldest first. The search stops at a cluster that has lost all its events.
+/// </param>
+/// <param name="LostTo">The sequence number of the last lost event, or zero.</param>
+/// <param name="Problem">Why replaying the events would give a wrong state, or null.</param>
 internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, QuorumException? Problem = null)
 {
     /// <summary>
-    /// A former cluster's record with a delete that the next cluster does not know yet. That is normal during a move, and a problem
+    /// A former cluster's record with a delete that the next cluster does not know of yet. That is normal during a move, and is a problem
     /// only for a reader that lacks the snapshot.
     /// </summary>
     public IdRecord? UnmovedRecord { get; init; }
 
     public bool HasLoss => Problem is not null && UnmovedRecord is null;
 
-    /// <summary>Asks an earlier cluster only if it has some of the wanted events.</summary>
+    /// <summary>
+    /// Finds the clusters with the events from <paramref name="from"/> to <paramref name="to"/>. An earlier cluster is contacted only if it
+    /// has some of them.
+    /// </summary>
     public static async Task<EventChain> FindAsync(
         JournalRouter router, IdPlace place, long from, long to, bool isUrgent, CancellationToken cancellationToken)
     {
@@ -40,7 +49,7 @@ internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, Quor
             var asked = await FollowAsync(earlier).AnyContext();
             if (!earlier.AreIn(record))
             {
-                // A cluster that is only behind still has the first events.
+                // A cluster that was restored to an earlier point of the same history still has the first events.
                 var isBehind = record.Head < earlier.Head && (earlier with { Head = record.Head, Writer = 0 }).AreIn(record);
                 var hole = ClusterErrors.Hole(asked, isBehind ? Math.Max(from, record.Head + 1) : from, to);
                 if (!chain.HasLoss) chain = new(chain.Stretches, Math.Max(chain.LostTo, to), hole);
@@ -48,7 +57,7 @@ internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, Quor
             }
             else if (record.NeedsSnapshot && record.DeletedTo > knownDeletedTo && !chain.HasLoss)
             {
-                // Each later cluster that has owned the id could have had the replacement.
+                // Any later owner of the ID could have lost the snapshot that replaced the deleted events.
                 var suspects = view.GetChain(id).TakeWhile(next => next != part);
                 var problem = hasArrived
                     ? ClusterErrors.LostReplacement(suspects, part)
@@ -64,7 +73,7 @@ internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, Quor
             var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent, cancellationToken).AnyContext();
             var (listed, _) = await reads.Reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
 
-            // The head and the entry in the list are created and erased together.
+            // The record and the entry in the list of IDs are created and erased together, so the ID was erased meanwhile.
             if (record.Head > 0 && listed is null) throw RecordErrors.Changed();
             return new(EarlierEvents.Anywhere, Head.DecodeEarlier(listed));
         }

@@ -4,7 +4,10 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Slicing;
 
-/// <summary>The newest record of an id, and the cluster that has it. That is the owner of its slice, once the move has settled.</summary>
+/// <summary>
+/// The newest <see cref="IdRecord"/> of a persistence ID (its highest sequence number, last writer and delete state), with the cluster that
+/// holds it. That cluster is normally the ID's current owner, but can be a former owner until the record has been copied after a move.
+/// </summary>
 internal sealed record IdPlace(JournalView View, JournalPart Part, KeyName Id, IdRecord Record)
 {
     public bool IsAtOwner => Part == View.GetOwner(Id);
@@ -12,7 +15,7 @@ internal sealed record IdPlace(JournalView View, JournalPart Part, KeyName Id, I
     public static Task<IdPlace> FindAsync(JournalRouter router, KeyName id, bool isUrgent, CancellationToken cancellationToken) =>
         router.RunAsync(view => FindAsync(router, view, id, isUrgent, cancellationToken), cancellationToken);
 
-    /// <summary>Returns an empty record at the owner for a new id.</summary>
+    /// <summary>Searches the ID's owner and then its former owners. For a new ID, it returns an empty record at the owner.</summary>
     public static async Task<IdPlace> FindAsync(
         JournalRouter router, JournalView view, KeyName id, bool isUrgent, CancellationToken cancellationToken)
     {

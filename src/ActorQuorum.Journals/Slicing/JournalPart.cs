@@ -6,17 +6,22 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Slicing;
 
-/// <summary>One cluster of a journal. The classes that work on a single cluster use its stores.</summary>
+/// <summary>
+/// The client for one cluster of a journal, which can be sharded across several. It offers the cluster's store at three priorities, and
+/// reads and updates the cluster's routing state: its copy of the map (which cluster owns which slices of the persistence IDs) and its
+/// share (its own identity and slices).
+/// </summary>
 internal sealed class JournalPart
 {
     private readonly ClusterLinks _links;
     private readonly Func<JournalPart, Task> _onMisrouted;
 
+    /// <summary>Creates the client. It connects on first use.</summary>
     /// <param name="router">The journal and its connections.</param>
     /// <param name="cluster">The cluster.</param>
-    /// <param name="isMapped">False for the only cluster of a journal without a map.</param>
-    /// <param name="onMisrouted">Finds out why the cluster has refused a request for its map.</param>
-    /// <param name="onUnanswered">Called when the cluster does not answer.</param>
+    /// <param name="isMapped">False for the only cluster of a journal that has no map.</param>
+    /// <param name="onMisrouted">Refreshes the map after the cluster has rejected a request as misrouted.</param>
+    /// <param name="onUnanswered">Called when the cluster does not respond.</param>
     public JournalPart(
         JournalRouter router, JournalCluster cluster, bool isMapped, Func<JournalPart, Task> onMisrouted, Action onUnanswered)
     {
@@ -48,18 +53,19 @@ internal sealed class JournalPart
 
     public ReplacementCheck Replacement { get; }
 
-    /// <summary>For writes and recoveries, during which an actor stands still.</summary>
+    /// <summary>The store for writes and recoveries, which block an actor and therefore have their own queue.</summary>
     public QuorumStore Urgent { get; }
 
+    /// <summary>The store for all other queued requests, such as queries, snapshots and deletes.</summary>
     public QuorumStore Other { get; }
 
-    /// <summary>Each live query reads the same few keys after each change.</summary>
+    /// <summary>Coalesces the reads of the journal's metadata, which every live query repeats after each change.</summary>
     public SharedRead SharedEnd => field ??= new(Other, JournalQueries.GetEnd(Keys));
 
-    /// <summary>For health checks and changes of the map, which must not wait behind a burst.</summary>
+    /// <summary>The store for health checks and changes of the map, which must not wait behind a burst of requests.</summary>
     public QuorumStore Unqueued { get; }
 
-    /// <summary>The share that has last passed the router's check, or null.</summary>
+    /// <summary>The share that the router has last verified, or null.</summary>
     public JournalShare? Share { get; set; }
 
     public QuorumStore GetStore(bool isUrgent) => isUrgent ? Urgent : Other;
@@ -67,7 +73,7 @@ internal sealed class JournalPart
     public async Task<(RangeResponse Found, long Revision)> ReadShareAsync(QuorumStore store, CancellationToken cancellationToken) =>
         await store.RangeAsync(new RangeRequest { Key = Keys.Share }, cancellationToken).AnyContext();
 
-    /// <summary>Returns the share in an answer, or null if the cluster has none.</summary>
+    /// <summary>Returns the share in a response, or null if the cluster has none.</summary>
     public JournalShare? FindShare(RangeResponse found) => found.Kvs.FirstOrDefault(entry => entry.Key == Keys.Share) is { } stored
         ? JournalShare.Decode(stored.Key.Span, stored.Value.Span)
         : null;
@@ -80,10 +86,10 @@ internal sealed class JournalPart
     public async Task<bool> HasDataAsync(CancellationToken cancellationToken) =>
         await new StoreReader(Unqueued).FindFirstAsync(Keys.Data, cancellationToken).AnyContext() is not null;
 
-    /// <summary>Returns the id of the Raft cluster that gave an answer.</summary>
+    /// <summary>Returns the ID of the Raft cluster that sent a response. A restore changes this ID.</summary>
     public long GetRaftId(RangeResponse found) => (long)(found.Header?.ClusterId ?? Unqueued.Gateway.ClusterId);
 
-    /// <summary>Sends one step. Read the share to see its effect.</summary>
+    /// <summary>Sends a change of the map. Read the share afterwards to see whether it took effect.</summary>
     public async Task ChangeAsync(MapStep step, JournalMap map, CancellationToken cancellationToken)
     {
         var request = new MapChange(Keys, step, Cluster.Id, map).Encode();
@@ -91,7 +97,10 @@ internal sealed class JournalPart
             throw CommandSender.LacksClusters($"cluster '{Name}'");
     }
 
-    /// <summary>Sends one step. Returns null if the cluster is below the feature level of records.</summary>
+    /// <summary>
+    /// Sends a change to the state of a persistence ID or projection. Returns null if the cluster's feature level is too low for the
+    /// command.
+    /// </summary>
     /// <exception cref="StaleRouteException">The cluster has a newer map.</exception>
     public async Task<ChangeResult?> TryChangeAsync(IJournalStep step, CancellationToken cancellationToken)
     {

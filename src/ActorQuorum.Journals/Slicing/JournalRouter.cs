@@ -4,13 +4,19 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Slicing;
 
-/// <summary>
-/// Caches the map of one journal, and checks that each cluster is the one that the map means (docs/internals/journal-clusters.md). The
-/// cache can be old at any time. A cluster then refuses the write, or shows a newer version after a read. Any thread can use this class.
-/// </summary>
+/// <summary>Routes the requests of one journal to its clusters. Any thread can use this class.</summary>
+/// <remarks>
+/// <para>Persistence IDs are hashed into slices, and a versioned map assigns the slices to clusters. Each cluster stores a copy of the map
+/// and its share: its own identity, its slices and its map version. A journal on a single cluster has neither.</para>
+/// <para>The router caches the map, and the cache may be stale at any time. A cluster then rejects a write, or reveals a newer version with
+/// a read. The router adopts the newer map, and <see cref="RunAsync"/> retries. Reading a share also verifies that the cluster is the
+/// expected one, and has not been restored, replaced or swapped.</para>
+/// </remarks>
 internal sealed class JournalRouter
 {
-    /// <summary>Each further attempt needs a newer map, and adding a cluster makes at most one version for each of the others.</summary>
+    /// <summary>
+    /// The limit on redirects. Each retry needs a newer map, and adding a cluster creates at most one version per existing cluster.
+    /// </summary>
     public const int MaxAttempts = 4 * JournalMap.MaxClusters;
 
     private static readonly TimeSpan s_lookAroundDelay = TimeSpan.FromSeconds(1);
@@ -27,7 +33,7 @@ internal sealed class JournalRouter
         Keys = keys;
         Watch = new(this);
 
-        // The only cluster refuses requests without a map as soon as there is one. So nothing needs to be read first.
+        // With a single configured cluster, nothing needs to be read first, because it rejects unrouted requests once a map exists.
         if (links.Names.SequenceEqual([JournalMap.FirstName])) _view = CreateUnmapped();
     }
 
@@ -36,14 +42,14 @@ internal sealed class JournalRouter
     public MapWatch Watch { get; }
 
     /// <summary>
-    /// Whether any map counts: that of a restored cluster, and the other clusters' if the first has none. It could lead to the clusters of
-    /// another journal, or from a copy to its original. So only the tools that show and accept clusters set this.
+    /// Whether to also follow the map of a restored cluster, or of another cluster if the first has none. Such a map could lead to a
+    /// different journal, or from a copy to its original, so only the tools that show and accept clusters set this.
     /// </summary>
     public bool TakesAnyMap { get; init; }
 
     public ClusterLinks Links => _links;
 
-    /// <summary>Null until the map was searched.</summary>
+    /// <summary>The cached map with its clusters, or null until the initial lookup has finished.</summary>
     public JournalView? Current => _view;
 
     public static QuorumException TooManyChanges() =>
@@ -52,7 +58,9 @@ internal sealed class JournalRouter
     public ValueTask<JournalView> GetViewAsync(CancellationToken cancellationToken) =>
         _view is { } view ? new(view) : new(WaitForSearchAsync(cancellationToken));
 
-    /// <summary>Runs some work, and repeats it whenever it finds its map outdated.</summary>
+    /// <summary>
+    /// Runs <paramref name="work"/> with the current map, and retries it whenever it throws <see cref="StaleRouteException"/>.
+    /// </summary>
     public async Task<T> RunAsync<T>(Func<JournalView, Task<T>> work, CancellationToken cancellationToken)
     {
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
@@ -63,7 +71,7 @@ internal sealed class JournalRouter
             }
             catch (StaleRouteException)
             {
-                // The newer map is known now.
+                // The router has adopted the newer map, so retry.
             }
         }
 
@@ -71,8 +79,8 @@ internal sealed class JournalRouter
     }
 
     /// <summary>
-    /// Follows reads from a cluster of a journal with a map. It throws unless they came from the right cluster, and that cluster had
-    /// sealed no more than the view says. Without a map, the cluster has checked the reads itself.
+    /// Validates the preceding reads from a cluster. Throws unless it is the expected cluster and its map is not newer than
+    /// <paramref name="view"/>. For a journal without a map, the cluster has already checked the reads itself.
     /// </summary>
     public async Task ConfirmAsync(JournalView view, JournalPart part, CancellationToken cancellationToken)
     {
@@ -81,20 +89,20 @@ internal sealed class JournalRouter
         await ConfirmAsync(view, part, found, cancellationToken).AnyContext();
     }
 
-    /// <summary>Does the same for an answer that includes the share.</summary>
+    /// <summary>Validates reads like the other overload, using a response that already includes the share.</summary>
     public async Task ConfirmAsync(JournalView view, JournalPart part, RangeResponse found, CancellationToken cancellationToken)
     {
         if ((await VerifyAsync(part, found, cancellationToken).AnyContext())?.Version > view.Version) throw new StaleRouteException();
     }
 
-    /// <summary>Reads a cluster's share, and adopts its map if that is newer. It throws if the cluster must not be used.</summary>
+    /// <summary>Reads a cluster's share, and adopts the cluster's map if that is newer. Throws if the cluster must not be used.</summary>
     public async Task<JournalShare?> VerifyAsync(JournalPart part, CancellationToken cancellationToken)
     {
         var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
         return await VerifyAsync(part, found, cancellationToken).AnyContext();
     }
 
-    /// <summary>Does the same for an answer that includes the share.</summary>
+    /// <summary>Verifies a cluster like the other overload, using a response that already includes the share.</summary>
     public async Task<JournalShare?> VerifyAsync(JournalPart part, RangeResponse found, CancellationToken cancellationToken)
     {
         try
@@ -113,21 +121,27 @@ internal sealed class JournalRouter
         }
     }
 
-    /// <summary>Takes a cluster's map if that is newer than the view, and otherwise gives it the view's map.</summary>
+    /// <summary>
+    /// Synchronizes the map with a cluster: adopts the cluster's map if it is newer, and sends it the map of <paramref name="view"/> if it
+    /// is older.
+    /// </summary>
     public async Task AgreeAsync(JournalView view, JournalPart part, CancellationToken cancellationToken)
     {
         var share = await VerifyAsync(part, cancellationToken).AnyContext();
         if (share?.Version < view.Version) await part.ChangeAsync(MapStep.Update, view.Map!, cancellationToken).AnyContext();
     }
 
-    /// <summary>Like <see cref="VerifyAsync(JournalPart, CancellationToken)"/>, but a restored or empty cluster passes.</summary>
+    /// <summary>Like <see cref="VerifyAsync(JournalPart, CancellationToken)"/>, but does not reject a restored or empty cluster.</summary>
     public async Task<JournalShare?> LearnAsync(JournalPart part, CancellationToken cancellationToken)
     {
         var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
         return await LearnAsync(part, part.FindShare(found), takesMap: true, cancellationToken).AnyContext();
     }
 
-    /// <summary>Asks all clusters at once, until none has a newer map. Returns the error of each, by its number.</summary>
+    /// <summary>
+    /// Sends a request to all clusters concurrently, and repeats that until none has revealed a newer map. Returns each cluster's error, by
+    /// cluster number.
+    /// </summary>
     public async Task<(JournalView View, QuorumException?[] Failures)> SurveyAsync(
         Func<JournalPart, Task> ask, CancellationToken cancellationToken)
     {
@@ -152,17 +166,17 @@ internal sealed class JournalRouter
         }
     }
 
-    /// <summary>Returns the newest view, if all its clusters can be used.</summary>
+    /// <summary>Verifies all clusters, and returns the newest map. Throws if any cluster cannot be used.</summary>
     public async Task<JournalView> RequireAllAsync(CancellationToken cancellationToken)
     {
         var (view, failures) = await SurveyAsync(part => VerifyAsync(part, cancellationToken), cancellationToken).AnyContext();
         return Array.Find(failures, failure => failure is not null) is { } first ? throw first : view;
     }
 
-    /// <summary>Returns the way to a cluster that need not be in the map.</summary>
+    /// <summary>Creates the client for a cluster, which need not be in the map.</summary>
     public JournalPart Open(JournalCluster cluster) => new(this, cluster, isMapped: true, OnMisroutedAsync, LookAround);
 
-    /// <summary>Takes a map if it is newer.</summary>
+    /// <summary>Replaces the cached map if <paramref name="map"/> is newer.</summary>
     public Task AdoptAsync(JournalMap map)
     {
         JournalView? previous;
@@ -181,7 +195,10 @@ internal sealed class JournalRouter
     private JournalView CreateUnmapped() =>
         new(null, [new(this, new(0, JournalMap.FirstName, ""), isMapped: false, OnMisroutedAsync, LookAround)]);
 
-    /// <summary>Asks all clusters for a newer map, one survey at a time. A cluster that fails may have moved to other endpoints.</summary>
+    /// <summary>
+    /// Polls all clusters for a newer map in the background, unless a poll is already running. A failing cluster may have moved to other
+    /// endpoints.
+    /// </summary>
     private void LookAround()
     {
         if (_view is not { Map: not null } view || Interlocked.Exchange(ref _isLookingAround, true)) return;

@@ -5,9 +5,12 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Slicing;
 
-/// <summary>One version of a journal's map, with the way to each cluster.</summary>
-/// <param name="map">Null for a journal on one cluster.</param>
-/// <param name="parts">The clusters, by their numbers.</param>
+/// <summary>
+/// An immutable routing table of a journal: one version of the map that assigns slices (hash partitions of the persistence IDs) to
+/// clusters, with a client for each cluster. <see cref="JournalRouter"/> replaces it when it learns a newer map.
+/// </summary>
+/// <param name="map">The map, or null for a journal on a single cluster.</param>
+/// <param name="parts">The clients of the clusters, by cluster number.</param>
 #pragma warning disable CA1001 // The token source uses neither a wait handle nor a timer.
 internal sealed class JournalView(JournalMap? map, ImmutableArray<JournalPart> parts)
 #pragma warning restore CA1001
@@ -20,7 +23,7 @@ internal sealed class JournalView(JournalMap? map, ImmutableArray<JournalPart> p
 
     public long Version => map?.Version ?? 0;
 
-    /// <summary>Is cancelled when the process has learned a newer map.</summary>
+    /// <summary>Cancelled when the process has learned a newer map.</summary>
     public CancellationToken Outdated => _outdated.Token;
 
     public JournalPart GetOwner(KeyName id) => parts[map?.GetOwner(Slices.Of(id)) ?? 0];
@@ -29,7 +32,7 @@ internal sealed class JournalView(JournalMap? map, ImmutableArray<JournalPart> p
     public IReadOnlyList<JournalPart> GetChain(KeyName id) =>
         map is null ? parts : [.. map.GetChain(Slices.Of(id)).Select(cluster => parts[cluster])];
 
-    /// <summary>Returns the numbers of the clusters that can have events of some slices.</summary>
+    /// <summary>Returns the numbers of the clusters that can have events of <paramref name="slices"/>.</summary>
     public List<int> FindClusters(SliceRange slices) =>
         map is null ? [0] : [.. Enumerable.Range(slices.First, slices.Last - slices.First + 1).SelectMany(map.GetChain).Distinct().Order()];
 

@@ -4,16 +4,17 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
-/// Finds the map in the clusters that a setup names. One map is enough to start, so a cluster that is down delays nobody for long. But
-/// only all clusters together can tell that there is no map, because the first one may have been emptied.
+/// Looks up a journal's map (the list of its clusters and their slices) in the configured clusters, when a <see cref="JournalRouter"/>
+/// starts. One copy of the map is enough, so a cluster that is down delays the start only briefly. Concluding that there is no map needs a
+/// response from every cluster, because the first one may have been emptied.
 /// </summary>
 internal static class MapSearch
 {
-    /// <summary>How long the other clusters may take to contradict the first map that is found.</summary>
+    /// <summary>How long to wait for the other clusters after the first map is found, in case they contradict it.</summary>
     private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns null for a journal on one cluster.</summary>
-    /// <param name="parts">The named clusters.</param>
+    /// <summary>Returns the newest map, or null for a journal on a single cluster.</summary>
+    /// <param name="parts">The configured clusters.</param>
     /// <param name="takesAnyMap">See <see cref="JournalRouter.TakesAnyMap"/>.</param>
     public static async Task<JournalMap?> FindAsync(List<JournalPart> parts, bool takesAnyMap)
     {
@@ -29,7 +30,7 @@ internal static class MapSearch
             return answers.Find(answer => answer.HasStrayData) is { } stray ? throw ClusterErrors.ForeignData(stray.Part) : null;
         }
 
-        // The first cluster gets its map before the others, but its answer can be older than theirs.
+        // The first cluster gets its map before the others, but its response can be older than theirs, so read it again if it had none.
         if (answers.Find(answer => answer is { Part.Name: JournalMap.FirstName, Failure: null }) is { } first)
         {
             var own = first.Map ?? await first.Part.ReadMapAsync(CancellationToken.None).AnyContext();
@@ -43,7 +44,10 @@ internal static class MapSearch
         static bool HasMap(Task<Answer> read) => read is { IsCompletedSuccessfully: true, Result.Map: not null };
     }
 
-    /// <summary>It looks for data first, because a cluster that is being added gets its map before any data.</summary>
+    /// <summary>
+    /// Reads one cluster. It checks for data before it reads the map, because a joining cluster gets its map before any data, so data
+    /// without a map is then certainly foreign.
+    /// </summary>
     private static async Task<Answer> ReadAsync(JournalPart part, bool takesAnyMap)
     {
         try

@@ -3,8 +3,9 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
-/// Keeps a router's map current while live queries run. They wait for events of their own clusters, and would otherwise never hear of a
-/// new one. It watches all clusters, because only its source may know of a seal. All queries share these watches.
+/// Keeps a router's map of clusters current while live queries run, because they wait for events in the clusters they know and would never
+/// notice a new one. It watches every cluster, because only the source of a move may know that the move has happened. All queries of the
+/// router share these watches, which are reference-counted.
 /// </summary>
 #pragma warning disable CA1001 // The token source uses neither a wait handle nor a timer.
 internal sealed class MapWatch(JournalRouter router)
@@ -16,7 +17,7 @@ internal sealed class MapWatch(JournalRouter router)
     private CancellationTokenSource? _unused;
     private int _users;
 
-    /// <summary>Watches until the result is disposed. The router must have a view.</summary>
+    /// <summary>Keeps the watches running until the result is disposed. The router must already have looked up its map.</summary>
     public IAsyncDisposable Use()
     {
         lock (_gate)
@@ -42,7 +43,9 @@ internal sealed class MapWatch(JournalRouter router)
         }
     }
 
-    /// <summary>The queries report the errors of a cluster themselves.</summary>
+    /// <summary>
+    /// Watches one cluster, and retries after errors without reporting them, because the queries report a cluster's errors themselves.
+    /// </summary>
     private async Task FollowAsync(JournalPart part, CancellationToken ended)
     {
         while (!ended.IsCancellationRequested)

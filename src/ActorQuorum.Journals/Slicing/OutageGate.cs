@@ -3,16 +3,20 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
-/// Fails the recoveries of a cluster at once while that cluster does not answer. Akka runs only a few recoveries at a time. If they all
-/// waited for their timeouts, the actors of the other clusters could not start.
+/// A circuit breaker for the recovery reads of one cluster of a multi-cluster journal. Akka runs only a limited number of recoveries at a
+/// time, so if they all waited for an unavailable cluster, the actors of the other clusters could not start. After a read has failed,
+/// further reads fail immediately until a background probe gets a response.
 /// </summary>
-/// <param name="probe">Sends a read that does not pass this gate.</param>
+/// <param name="probe">Sends a read that bypasses this circuit breaker.</param>
 internal sealed class OutageGate(Func<Task> probe)
 {
-    /// <summary>Akka runs 50 recoveries at a time by default. So many waiting ones begin to keep others from starting.</summary>
+    /// <summary>
+    /// Above this number of waiting reads, other actors risk being kept from starting, because Akka runs 50 recoveries at a time by
+    /// default.
+    /// </summary>
     private const int CrowdedReads = 32;
 
-    /// <summary>It outlasts an election.</summary>
+    /// <summary>Longer than a leader election takes.</summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(3);
 
     private readonly Backoff _pauses = Backoff.Quick();
@@ -29,7 +33,9 @@ internal sealed class OutageGate(Func<Task> probe)
         throw new QuorumException(outage.Error, outage.Message, outage) { Cause = outage.Cause };
     }
 
-    /// <summary>Gives a read up before its timeout, if many wait for a cluster that answers none.</summary>
+    /// <summary>
+    /// Awaits a read, but fails it before its timeout if many reads are waiting and the cluster responds to none of them.
+    /// </summary>
     public async Task<CommandResult> WaitAsync(Task<CommandResult> reading)
     {
         var isCrowded = Interlocked.Increment(ref _waiting) > CrowdedReads;
@@ -61,7 +67,9 @@ internal sealed class OutageGate(Func<Task> probe)
     private static bool IsOutage(QuorumException failure) =>
         failure.Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable or QuorumError.TimedOut;
 
-    /// <summary>Opens the gate when the cluster answers, or when nobody has asked during a whole probe.</summary>
+    /// <summary>
+    /// Probes the cluster, and lets reads through again when it responds, or when no read was attempted during a whole probe.
+    /// </summary>
     private async Task ProbeAsync()
     {
         try

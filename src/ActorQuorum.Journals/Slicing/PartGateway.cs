@@ -8,23 +8,27 @@ using Google.Protobuf;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
-/// Sends the requests for one cluster of a journal. It turns the refusal of a wrong map into a <see cref="StaleRouteException"/>. If the
-/// journal has a map, it also marks the reads, and adds the cluster's name to errors.
+/// Decorates the connection to one cluster of a journal. When the cluster rejects a request as misrouted, it refreshes the journal's map of
+/// clusters and throws <see cref="StaleRouteException"/>. If the journal has a map, it also flags each read as routed by the map, and adds
+/// the cluster's name to errors.
 /// </summary>
 /// <param name="name">The cluster's name.</param>
 /// <param name="isMapped">Whether the journal has a map.</param>
-/// <param name="connect">Returns the gateway. It is called again after it has thrown.</param>
-/// <param name="onMisrouted">Learns the cluster's map, or throws if the cluster is the wrong one.</param>
+/// <param name="connect">Returns the underlying gateway. If it throws, the next request calls it again.</param>
+/// <param name="onMisrouted">Adopts the cluster's map, or throws if this is the wrong cluster.</param>
 internal sealed class PartGateway(string name, bool isMapped, Func<IStoreGateway> connect, Func<Task> onMisrouted) : IStoreGateway
 {
-    /// <summary>It goes before the fields of a request. In protobuf the last value wins, so a request can name a token instead.</summary>
+    /// <summary>
+    /// The encoded field that flags a read as routed. It is placed before the request's own fields, and the last value wins in protobuf, so
+    /// a request can override it with the token of a specific slice assignment.
+    /// </summary>
     private static readonly byte[] s_mark = new RangeRequest { Revision = ShareGuard.MappedRevision }.ToByteArray();
 
     private IStoreGateway? _inner;
 
     public OutageGate? Outage { get; init; }
 
-    /// <summary>Called when the cluster does not answer.</summary>
+    /// <summary>Called when the cluster does not respond.</summary>
     public Action? Unanswered { get; init; }
 
     public ReplacementCheck? Replacement { get; init; }
@@ -75,7 +79,7 @@ internal sealed class PartGateway(string name, bool isMapped, Func<IStoreGateway
             throw new StaleRouteException();
         }
 
-        // The store recognizes a write that has taken effect by the start of its error.
+        // Do not prefix this error, because the store recognizes a write that has taken effect by how its error begins.
         var keepsText = !isMapped || error.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal);
         return keepsText ? result : result with { Error = AddName(error) };
     }

@@ -4,21 +4,31 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
-/// Rejects the answers of a cluster that was replaced while it was down (docs/internals/journal-clusters.md, "A replaced cluster"). Its
-/// own share is still valid, so only the other clusters can tell: their map is two leaps ahead. Any thread can use this class.
+/// Fences a cluster of a journal that was replaced by a restored one while it was down, and has since come back. Any thread can use this
+/// class.
 /// </summary>
+/// <remarks>
+/// The old cluster's own state still looks valid, so only the other clusters can expose it: accepting a replacement advances the version of
+/// the journal's map in two large leaps. After a cluster's first response, and after five seconds without one, this class reads the other
+/// clusters' versions, and rejects the response if the cluster is about two leaps behind.
+/// </remarks>
 internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
 {
-    /// <summary>A step in the map's version that adding clusters can never reach.</summary>
+    /// <summary>A jump in the map's version that is far larger than adding clusters can ever cause.</summary>
     public const long Leap = 1 << 16;
 
-    /// <summary>A leap begins only when all clusters have the previous one. So none of them is ever this far behind.</summary>
+    /// <summary>
+    /// How far a replaced cluster is left behind. A current cluster never lags this much, because a leap begins only when all clusters have
+    /// the previous one.
+    /// </summary>
     public const long MissedVersions = 2 * Leap;
 
-    /// <summary>The former cluster can be less far behind, because it may have decided a version that no other one knows.</summary>
+    /// <summary>
+    /// The detection threshold. It is lower because the replaced cluster may have committed a version that no other cluster knows.
+    /// </summary>
     private const long MinMissedVersions = MissedVersions - (Leap / 2);
 
-    /// <summary>A cluster that has answered within this time has not been stopped, replaced and started again.</summary>
+    /// <summary>A cluster that has responded within this time cannot have been stopped, replaced and started again.</summary>
     private static readonly TimeSpan s_silence = TimeSpan.FromSeconds(5);
 
     /// <summary>The longest wait for another cluster, which may be down.</summary>
@@ -28,21 +38,26 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
     private long? _answeredAt;
     private Task _asking = Task.CompletedTask;
 
-    /// <summary>Whether a cluster with this share has been replaced.</summary>
+    /// <summary>
+    /// Whether the cluster that returned <paramref name="share"/> (its slice assignment and map version) has been replaced.
+    /// </summary>
     public async Task<bool> IsReplacedAsync(JournalShare? share, CancellationToken cancellationToken)
     {
         var version = router.Current!.Version;
         if (share is null || version - share.Version < MinMissedVersions) return false;
 
-        // The share may have been read before the leaps.
+        // Read the share again, because it may have been read before the leaps.
         var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
         return part.FindShare(found) is { } now && now.RaftId == part.GetRaftId(found) && version - now.Version >= MinMissedVersions;
     }
 
-    /// <summary>Follows each answer, because a request can wait through a whole outage. A busy cluster costs no request.</summary>
+    /// <summary>
+    /// Runs after each response, not before the request, because a request can wait through a whole outage. It sends nothing extra while
+    /// the cluster responds regularly.
+    /// </summary>
     public async Task OnAnsweredAsync(bool isWrite)
     {
-        // A restore works on one cluster, without a view of the others.
+        // A restore works on a single cluster, without a map of the others.
         if (router.Current?.Map is null) return;
         await AskAfterSilenceAsync().AnyContext();
         if (router.Current!.Version - (part.Share?.Version ?? 0) < MinMissedVersions) return;
@@ -83,7 +98,7 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
         }
         catch (QuorumException)
         {
-            // The requests for that cluster's own slices report this.
+            // Ignore the failure, which the requests for that cluster's own slices report.
         }
     }
 }

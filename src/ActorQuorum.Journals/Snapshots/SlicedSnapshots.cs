@@ -7,10 +7,13 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Snapshots;
 
-/// <summary>Finds the snapshots of an id: in the cluster that has its slice, and in the earlier ones that its record names.</summary>
-/// <param name="router">The snapshot store.</param>
-/// <param name="chunkBytes">A larger snapshot is split.</param>
-/// <param name="getJournal">Returns the journal with a key prefix.</param>
+/// <summary>
+/// Finds and loads Akka.Persistence snapshots in a store that can be sharded across clusters. Snapshots stay where they were saved when a
+/// persistence ID moves, so it searches the ID's current owner first, and then the former owners that the ID's record lists.
+/// </summary>
+/// <param name="router">The router of the snapshot store.</param>
+/// <param name="chunkBytes">The size above which a snapshot is split into chunks.</param>
+/// <param name="getJournal">Returns the router of the journal with a given key prefix.</param>
 internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func<string, JournalRouter> getJournal)
 {
     private const int MaxLoadAttempts = 3;
@@ -28,7 +31,9 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
     public KnownSnapshot ToKnown(int cluster, long sequenceNr, long createdAt, SnapshotManifest manifest) =>
         new(router, cluster, sequenceNr, manifest.Timestamp, createdAt, manifest.Basis) { Journal = manifest.Journal, Deleted = Deleted };
 
-    /// <summary>Returns the match from the newest cluster that has one, and tells the actor's incarnation.</summary>
+    /// <summary>
+    /// Loads the latest matching snapshot from the newest cluster that has one, and records it in <paramref name="actor"/>.
+    /// </summary>
     public Task<(KnownSnapshot Snapshot, Payload Payload)?> LoadAsync(
         Incarnation actor, SnapshotCriteria criteria, CancellationToken cancellationToken) => router.RunAsync(
         async view =>
@@ -59,7 +64,7 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
         }
     }
 
-    /// <summary>Does the same without the payloads, so that all fit into memory.</summary>
+    /// <summary>Lists the matching snapshots without their payloads, so that they all fit in memory.</summary>
     public async Task<List<ListedSnapshot>> ListLightAsync(
         JournalView view, KeyName id, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
@@ -106,8 +111,9 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
     }
 
     /// <summary>
-    /// A snapshot beside its record is erased and restored together with it. Any other one can be left from other events. It is passed
-    /// over then. If the journal has no events at all, it may have moved, so its own recovery must decide.
+    /// Finds the latest matching snapshot that fits the ID's events. A snapshot that is stored beside the ID's record always fits, because
+    /// both are erased and restored together. Any other may be left over from a different history, and is then skipped. If the journal has
+    /// no events at all, it may have moved, so the recovery decides.
     /// </summary>
     private async Task<ListedSnapshot?> FindAsync(
         JournalView view, KeyName id, SnapshotCriteria criteria, CancellationToken cancellationToken)
@@ -119,7 +125,7 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
             var reader = new ChainReader(GetJournal(listed.Manifest.Journal), isUrgent: true);
             var place = (await reader.FindAsync(id, cancellationToken).AnyContext()).RequireNotErasing();
 
-            // A late save can have put an older snapshot into a newer cluster.
+            // A delayed save can have put an older snapshot into a newer cluster.
             var isTooOld = place.Record is { NeedsSnapshot: true, IsSnapshotBeside: false } && listed.SequenceNr < place.Record.DeletedTo;
             if (isTooOld && criteria == SnapshotCriteria.All) continue;
             if (isBesideRecord || place.Record.Head == 0) return listed;

@@ -7,13 +7,15 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Snapshots;
 
-/// <summary>
-/// Deletes snapshots. An actor that keeps a newer one relies on it, so that one must still exist. An actor that deletes its last one does
-/// so on purpose, and the id's record then no longer asks for a snapshot.
-/// </summary>
+/// <summary>Implements Akka's snapshot deletes for one persistence ID, across all clusters that hold its snapshots.</summary>
+/// <remarks>
+/// An actor that keeps a newer snapshot relies on it, so older ones are deleted only if that snapshot still exists, which a restore could
+/// have changed. An actor that deletes its last snapshot does so on purpose, so the ID's <see cref="IdRecord"/> is first updated to no
+/// longer require a snapshot for recovery.
+/// </remarks>
 /// <param name="snapshots">The snapshot store.</param>
-/// <param name="persistenceId">The persistence id.</param>
-/// <param name="actor">The actor that deletes, or null for a tool.</param>
+/// <param name="persistenceId">The persistence ID.</param>
+/// <param name="actor">The actor that requested the delete, or null for a tool.</param>
 internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persistenceId, Incarnation? actor)
 {
     private readonly JournalRouter _router = snapshots.Router;
@@ -26,7 +28,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
             var kept = FindKept(criteria);
             var takesNewest = doomed.Exists(listed => listed.SequenceNr >= (kept?.SequenceNr ?? 0));
 
-            // A restore of one cluster can lose the events of a snapshot that another one keeps.
+            // A restore of one cluster can lose the events behind a snapshot in another, so verify the actor's state in that case too.
             var spansClusters = kept is not null && doomed.Exists(listed => !kept.IsIn(listed.Part));
             if ((takesNewest || spansClusters) && actor?.Journal is not null)
             {
@@ -39,7 +41,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
             if (actor is null) doomed.ForEach(listed => snapshots.Deleted.Add(persistenceId, listed.SequenceNr, listed.CreatedAt));
             if (takesNewest) await ReleaseAsync(view, doomed, criteria, cancellationToken).AnyContext();
 
-            // The oldest cluster goes first, so that an interruption uncovers no older snapshot.
+            // Delete in the oldest cluster first, so that an interruption does not make an older snapshot the latest.
             foreach (var cluster in doomed.GroupBy(listed => listed.Part).Reverse())
                 await DeleteInAsync(view, cluster.Key, cluster, kept, cancellationToken).AnyContext();
 
@@ -47,7 +49,10 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         },
         cancellationToken);
 
-    /// <summary>Returns the snapshot that the actor goes on relying on. Without one, no delete of events may run meanwhile.</summary>
+    /// <summary>
+    /// Returns the actor's current snapshot if this delete leaves it in place. Otherwise it returns null, and no delete of events may run
+    /// concurrently.
+    /// </summary>
     public KnownSnapshot? FindKept(SnapshotCriteria criteria) =>
         actor?.Snapshot is { } known && !criteria.Matches(known.SequenceNr, known.Timestamp) ? known : null;
 
@@ -75,14 +80,19 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         await owner.TryChangeAsync(release, cancellationToken).AnyContext();
     }
 
-    /// <summary>A restore can undo what a move has changed in the former record. Then only a note shows why its snapshot is gone.</summary>
+    /// <summary>
+    /// Whether a former owner's record still expects its snapshot in the same cluster, as it can after a restore has undone a move's
+    /// changes. A delete marker is then needed to show why the snapshot is gone.
+    /// </summary>
     private async Task<bool> IsSnapshotBesideAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
     {
         var reads = await ConfirmedReads.OpenAsync(_router, view, former, isUrgent: false, cancellationToken).AnyContext();
         return (await reads.ReadRecordAsync(_id, cancellationToken).AnyContext()).IsSnapshotBeside;
     }
 
-    /// <summary>Returns a former cluster's record that asks for a snapshot, if the id was continued without that record.</summary>
+    /// <summary>
+    /// Returns a former owner's record that requires a snapshot, if the ID has written to its new owner before that record was copied.
+    /// </summary>
     private async Task<IdRecord?> FindUnmovedAsync(JournalRouter journal, IdPlace place, CancellationToken cancellationToken)
     {
         if (place.Record.Earlier is not null || place.Part.Share?.IsSettled(Slices.Of(_id)) != false) return null;
@@ -90,7 +100,9 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         return (await reader.FindChainAsync(place, 1, place.Record.Head, cancellationToken).AnyContext()).UnmovedRecord;
     }
 
-    /// <summary>Tells the record if the snapshots that replace its deleted events all go.</summary>
+    /// <summary>
+    /// Clears the record's need for a snapshot if this delete removes all snapshots that replace the ID's deleted events.
+    /// </summary>
     private async Task ReleaseAsync(
         JournalView view, List<ListedSnapshot> doomed, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
@@ -106,7 +118,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         var replacements = await snapshots.ListLightAsync(view, _id, replacing, cancellationToken).AnyContext();
         if (replacements.Exists(listed => !criteria.Matches(listed.SequenceNr, listed.Manifest.Timestamp))) return;
 
-        // The slice can move on while it settles.
+        // Repeat, because the slice can move again while its records are being copied.
         HashSet<string> settled = [];
         while (!place.IsAtOwner && settled.Add(place.View.GetOwner(_id).Name))
         {

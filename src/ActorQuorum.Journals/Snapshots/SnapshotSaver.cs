@@ -6,16 +6,21 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Snapshots;
 
-/// <summary>Saves a snapshot in the cluster that has its slice, unless its events have been erased or lost.</summary>
+/// <summary>
+/// Saves an Akka.Persistence snapshot in the cluster that owns its persistence ID, unless the events that it was built from have been
+/// erased or lost. If the ID's record is in the same cluster, the check is part of the saving transaction. Otherwise it runs before and
+/// after the save.
+/// </summary>
 internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
 {
     private readonly JournalRouter _router = snapshots.Router;
 
-    /// <param name="persistenceId">The persistence id.</param>
-    /// <param name="sequenceNr">The snapshot's number.</param>
-    /// <param name="whole">The snapshot with all its bytes.</param>
+    /// <summary>Saves a snapshot, recording and checking the last event of the actor's state.</summary>
+    /// <param name="persistenceId">The persistence ID.</param>
+    /// <param name="sequenceNr">The snapshot's sequence number.</param>
+    /// <param name="whole">The snapshot with its complete payload.</param>
     /// <param name="actor">The actor that saves it, or null for a tool.</param>
-    /// <param name="cancellationToken">Stops the work.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public Task SaveAsync(
         string persistenceId, long sequenceNr, SnapshotManifest whole, Incarnation? actor, CancellationToken cancellationToken)
     {
@@ -29,18 +34,19 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
 
         async Task<IdPlace> CheckAsync()
         {
-            // Without events, only its previous snapshot shows that the id has not been erased.
+            // If the actor has no events, only its previous snapshot can show that the ID has not been erased.
             if (actor.Head == 0 && actor.Snapshot is { } previous) await previous.RequireAsync(id, cancellationToken).AnyContext();
             return await actor.RequireCurrentAsync(view: null, cancellationToken).AnyContext();
         }
     }
 
-    /// <param name="id">The persistence id.</param>
-    /// <param name="sequenceNr">The snapshot's number.</param>
-    /// <param name="whole">The snapshot with all its bytes.</param>
-    /// <param name="actor">Learns of the snapshot, unless it is null.</param>
-    /// <param name="check">Reads the id's record, and throws unless the snapshot fits it. Null checks nothing.</param>
-    /// <param name="cancellationToken">Stops the work.</param>
+    /// <summary>Saves a snapshot with a check that the caller supplies.</summary>
+    /// <param name="id">The persistence ID.</param>
+    /// <param name="sequenceNr">The snapshot's sequence number.</param>
+    /// <param name="whole">The snapshot with its complete payload.</param>
+    /// <param name="actor">The actor whose current snapshot is updated, or null.</param>
+    /// <param name="check">Reads the ID's record, and throws unless the snapshot matches it. Null skips the check.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public Task SaveAsync(
         KeyName id, long sequenceNr, SnapshotManifest whole, Incarnation? actor, Func<Task<IdPlace>>? check,
         CancellationToken cancellationToken) => _router.RunAsync(
@@ -62,7 +68,9 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
         },
         cancellationToken);
 
-    /// <summary>The record must be the same one, with no fewer events and no erasure. Appends may have changed it.</summary>
+    /// <summary>
+    /// Requires that the ID's record has not been recreated, has not lost events and is not being erased. Concurrent appends are allowed.
+    /// </summary>
     private static List<Compare> GetConditions(IdPlace place, KnownSnapshot? previous)
     {
         var (_, part, id, record) = place;
@@ -72,7 +80,10 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
         return [Txn.CreatedAt(head, record.CreatedAt), Txn.HasHeadFrom(head, record.Head), Txn.HasHeadTo(head, long.MaxValue - 1)];
     }
 
-    /// <summary>No transaction spans two clusters. So a snapshot whose id was erased during the save is taken back.</summary>
+    /// <summary>
+    /// Repeats the check after the save, because no transaction spans two clusters, and deletes the new snapshot if the ID was erased
+    /// meanwhile.
+    /// </summary>
     private async Task CheckAgainAsync(JournalPart owner, KeyName id, long sequenceNr, long? createdAt, Func<Task<IdPlace>> check)
     {
         try

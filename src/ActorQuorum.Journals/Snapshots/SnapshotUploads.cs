@@ -6,10 +6,12 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Snapshots;
 
-/// <summary>Writes the chunks of large snapshots, and deletes those of unfinished ones.</summary>
+/// <summary>
+/// Stores large Akka.Persistence snapshots in chunks, like a multipart upload, and deletes the chunks of abandoned uploads.
+/// </summary>
 /// <remarks>
-/// A persistence id has a marker while a snapshot is unfinished. Every step compares the marker, so no chunk can arrive after the
-/// cleanup, and no manifest can point to deleted chunks.
+/// A persistence ID has a marker key while its upload is unfinished. Every step is conditional on that marker, so no chunk can arrive after
+/// the cleanup, and no manifest can point to deleted chunks.
 /// </remarks>
 internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, int chunkBytes)
 {
@@ -79,7 +81,7 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
         }
     }
 
-    /// <summary>Deletes the unfinished snapshots that have made no progress since the previous call.</summary>
+    /// <summary>Deletes the unfinished uploads that have made no progress since the previous call.</summary>
     public async Task SweepAsync(CancellationToken cancellationToken)
     {
         HashSet<long> revisions = [];

@@ -7,25 +7,32 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Snapshots;
 
-/// <summary>A snapshot as one cluster lists it. The payload of a large one has no bytes.</summary>
+/// <summary>A stored snapshot with its cluster and the revisions of its key. The payload of a chunked snapshot is empty.</summary>
 internal sealed record ListedSnapshot(JournalPart Part, long SequenceNr, long CreatedAt, long ModifiedAt, SnapshotManifest Manifest);
 
-/// <summary>Saves, finds and deletes serialized snapshots in one cluster. A snapshot exists exactly while its manifest does.</summary>
+/// <summary>
+/// Saves, lists and deletes serialized Akka.Persistence snapshots in one cluster. A snapshot exists exactly as long as its
+/// <see cref="SnapshotManifest"/> key does, so a large snapshot's chunks are uploaded first.
+/// </summary>
 internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
 {
     private readonly PersistenceKeys _keys = part.Keys;
 
     public SnapshotUploads Uploads { get; } = new(part.Other, part.Keys, chunkBytes);
 
-    /// <summary>Returns the revision that has created the snapshot's key, or null if a condition is false.</summary>
-    /// <remarks>It calls <paramref name="check"/> before it replaces a snapshot, which can belong to the id's next life.</remarks>
+    /// <summary>Saves a snapshot, and returns the create revision of its key, or null if a condition is false.</summary>
+    /// <remarks>
+    /// It calls <paramref name="check"/> before it replaces an existing snapshot, which could belong to a persistence ID that was erased
+    /// and reused.
+    /// </remarks>
     public async Task<long?> TrySaveAsync(
         KeyName id, long sequenceNr, SnapshotManifest whole, List<Compare> conditions, Func<Task>? check,
         CancellationToken cancellationToken)
     {
         var bytes = whole.Payload.Bytes;
 
-        // A cluster without a share takes any transaction, and could not join again with that data.
+        // Require that the cluster belongs to the journal. An emptied cluster would accept the write, and the data would then keep it from
+        // rejoining.
         Compare[] isMember = part.IsMapped ? [Txn.Exists(_keys.Share)] : [];
         var txn = new TxnRequest { Compare = { conditions, isMember } };
         if (bytes.Length <= Uploads.ChunkBytes)
@@ -65,7 +72,9 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
         }
     }
 
-    /// <summary>Returns null if chunks are missing, as when the snapshot was deleted or replaced during the read.</summary>
+    /// <summary>
+    /// Returns a snapshot's payload, or null if chunks are missing, as when the snapshot was deleted or replaced during the read.
+    /// </summary>
     public async Task<Payload?> ReadPayloadAsync(SnapshotManifest manifest, bool isUrgent, CancellationToken cancellationToken)
     {
         if (manifest.Upload is not { } upload) return manifest.Payload;
@@ -73,7 +82,10 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
         return bytes is null ? null : manifest.Payload with { Bytes = bytes };
     }
 
-    /// <summary>Returns a snapshot with all its bytes, or one of the same events that has replaced it. Otherwise it returns null.</summary>
+    /// <summary>
+    /// Returns a listed snapshot with its complete payload, or its replacement if that was built from the same events. Otherwise returns
+    /// null.
+    /// </summary>
     public async Task<SnapshotManifest?> ReadWholeAsync(KeyName id, ListedSnapshot listed, CancellationToken cancellationToken)
     {
         var (entry, _) = await new StoreReader(part.Other).GetAsync(_keys.Snapshot(id, listed.SequenceNr), cancellationToken).AnyContext();
@@ -94,7 +106,10 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
         return (await part.Other.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded;
     }
 
-    /// <summary>Writes the manifest, and deletes the chunks of a snapshot that it replaces. Usually there is none to read first.</summary>
+    /// <summary>
+    /// Writes the manifest, and deletes the chunks of any snapshot that it replaces. The first attempt assumes that there is none, which
+    /// usually saves a read.
+    /// </summary>
     private async Task<long?> TryPublishAsync(
         TxnRequest steps, KeyName id, long sequenceNr, SnapshotManifest manifest, Func<Task>? check, CancellationToken cancellationToken)
     {

@@ -8,14 +8,17 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Writing;
 
-/// <summary>Sends the commands of a journal, which a cluster of an earlier release lacks.</summary>
+/// <summary>
+/// Sends the journal's specialized commands, and detects a cluster of an older release that does not support them, so that the caller can
+/// fall back.
+/// </summary>
 internal static class CommandSender
 {
     public static QuorumException LacksClusters(string cluster = "the cluster") => new(
         QuorumError.UpgradeNeeded,
         $"{cluster} is below feature level {FeatureLevel.JournalClusters}. Run version 0.10 or later on all its members");
 
-    /// <summary>Returns the answer, or null if the cluster lacks the command. Nothing has changed then.</summary>
+    /// <summary>Returns the response, or null if the cluster does not support the command, in which case nothing has changed.</summary>
     public static async Task<ReadOnlyMemory<byte>?> TrySendAsync(
         this QuorumStore store, CommandKind kind, PackedWriter request, CancellationToken cancellationToken)
     {
@@ -24,7 +27,7 @@ internal static class CommandSender
             var result = await store.SendAsync(kind, request.Written, cancellationToken).AnyContext();
             if (result.Code == Refusal.UnknownCommand.Code) return null;
 
-            // An earlier release takes the new flag of an append for a mistake. The cluster's name can precede that error.
+            // An older release rejects a newer form of a known command as malformed. The cluster's name can precede that error.
             var isMalformed = EtcdErrors.Mentions(result.Error, ErrorCode.Malformed);
             if (isMalformed && kind == CommandKind.Append && AppendBatch.GetLevel(request.Written) > FeatureLevel.Appends) return null;
             if (isMalformed && kind == CommandKind.ChangeJournal && JournalChange.Read(request.Written.ToArray())?.IsForProjection == true)

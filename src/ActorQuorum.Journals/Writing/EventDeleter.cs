@@ -6,26 +6,35 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Writing;
 
-/// <summary>Deletes events together with their index entries, oldest first. An interrupted delete can be repeated.</summary>
+/// <summary>
+/// Deletes the events of a persistence ID in one cluster, together with their index entries, in batches from the oldest on. An interrupted
+/// delete can safely be retried. It falls back to plain transactions in a cluster that lacks the journal's delete commands.
+/// </summary>
 internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
 {
     private const int FirstPageRecords = 32;
     private const int EntriesPerDelete = 128;
 
-    /// <summary>A delete can copy its records for the projections.</summary>
+    /// <summary>Limits the size of one delete, because the cluster may copy the deleted records to retain them for projections.</summary>
     private const int RecordBytesPerDelete = 1 << 20;
 
     private const int MaxTrimAttempts = 10;
 
     private readonly StoreReader _reader = new(store);
 
-    /// <summary>Gets each command first. It returns false if the cluster has no records, and the command is then sent as it is.</summary>
+    /// <summary>
+    /// Sends each command together with an update of the persistence ID's record. If it returns false because the cluster does not support
+    /// such records, the command is sent alone.
+    /// </summary>
     public Func<DeleteBatch?, RecordTrim?, Task<bool>>? TrySendWithRecord { get; init; }
 
-    /// <summary>Returns the last sequence number that a delete may remove. Events that are stored during the delete must stay.</summary>
-    /// <param name="to">The last sequence number to delete.</param>
-    /// <param name="head">The head before the delete.</param>
-    /// <param name="mayExceed">Gets a head that is below <paramref name="to"/>, and says whether the caller can know of that.</param>
+    /// <summary>Returns the last sequence number that a delete may remove, so that events appended during the delete survive.</summary>
+    /// <param name="to">The last sequence number that the caller wants to delete.</param>
+    /// <param name="head">The highest stored sequence number before the delete.</param>
+    /// <param name="mayExceed">
+    /// Called with <paramref name="head"/> if that is below <paramref name="to"/>. It returns whether the caller may legitimately delete
+    /// beyond it.
+    /// </param>
     public static long Limit(long to, long head, Func<long, bool>? mayExceed) => to > head && mayExceed?.Invoke(head) == false
         ? throw new QuorumException(
             QuorumError.Refused,
@@ -33,7 +42,7 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
             + "and may lack the snapshot that replaces these events. Restart this actor so that it recovers")
         : Math.Min(to, head);
 
-    /// <summary>Deletes the events up to a sequence number that this cluster has.</summary>
+    /// <summary>Deletes this cluster's events up to a sequence number.</summary>
     public async Task DeleteAsync(KeyName id, long to, CancellationToken cancellationToken)
     {
         if (to <= 0) return;
@@ -51,7 +60,7 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
                     return;
                 }
 
-                // The record goes last, because a repeated delete needs it to find the entries of its tags.
+                // The empty tag stands for the record itself. It comes last, because a retried delete needs the record to find its tags.
                 var own = GetEntries(entry, record, [.. record.GetTags().Select(KeyName.Of), default]);
                 sizeBytes += entry.Value.Length;
                 if (deletes.Entries.Count + own.Count > EntriesPerDelete || sizeBytes > RecordBytesPerDelete)
@@ -73,7 +82,10 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
     private static EventRecord KeepAfter(EventRecord record, long sequenceNr) =>
         record with { Events = [.. record.Events.Where(next => next.SequenceNr > sequenceNr)] };
 
-    /// <summary>A record can have thousands of tags, and a full store accepts only small commands.</summary>
+    /// <summary>
+    /// Sends and clears the collected deletes in small commands, because a record can have thousands of tags, and a full store accepts only
+    /// small commands.
+    /// </summary>
     public async Task FlushAsync(DeleteBatch deletes, CancellationToken cancellationToken)
     {
         foreach (var entries in deletes.Entries.Chunk(EntriesPerDelete))
@@ -99,7 +111,7 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
         if (!isSent && await store.TrySendAsync(CommandKind.TrimEvents, trim.Encode(), cancellationToken).AnyContext() is null)
             await RewriteAsync(entry, to, cancellationToken).AnyContext();
 
-        // If this fails, the entries stay, and queries pass over them.
+        // If this fails, the index entries stay, and queries skip them.
         var unusedTags = record.GetTags().Except(KeepAfter(record, to).GetTags()).Select(KeyName.Of);
         await FlushAsync(new(keys, id, GetEntries(entry, record, unusedTags)), cancellationToken).AnyContext();
     }

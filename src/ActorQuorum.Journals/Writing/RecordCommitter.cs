@@ -6,7 +6,12 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Writing;
 
-/// <summary>Stores records in their order: with one append, or with transactions while the cluster lacks that command.</summary>
+/// <summary>Stores a batch of journal writes in one cluster, in order, with a single append command.</summary>
+/// <remarks>
+/// The command has a newer form at each feature level. The newest is tried first, and a form that the cluster has rejected is not tried
+/// again for a second. If the cluster supports none, <see cref="TxnCommitter"/> stores the writes with transactions. A batch that is too
+/// large is split in half.
+/// </remarks>
 internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, Sharing sharing = Sharing.Auto)
 {
     private const int UsualRecordBytes = 256;
@@ -14,7 +19,7 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
 
     private readonly TxnCommitter _transactions = new(store, keys);
 
-    /// <summary>When the cluster last refused the form of each feature level, beginning with <see cref="FeatureLevel.Appends"/>.</summary>
+    /// <summary>When the cluster last rejected the form of each feature level, starting with <see cref="FeatureLevel.Appends"/>.</summary>
     private readonly long[] _refusedAt = new long[FeatureLevel.IdRecords - FeatureLevel.Appends + 1];
 
     /// <inheritdoc cref="AppendBatch.ShareId"/>
@@ -50,7 +55,10 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
         }
     }
 
-    /// <summary>Returns the rest of the writes. Those that would leave a hole after a failed write of their id fail too.</summary>
+    /// <summary>
+    /// Returns the writes after the first <paramref name="done"/>. A write that follows a failed one of the same persistence ID fails too,
+    /// because it would leave a gap.
+    /// </summary>
     private static List<RecordWrite> SkipAfterFailure(List<RecordWrite> writes, int done)
     {
         foreach (var failed in writes.Take(done).Where(write => write.Task.IsFaulted))
@@ -62,7 +70,10 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     private static bool IsRecent(ref long refusedAt) =>
         Volatile.Read(ref refusedAt) is not 0 and var at && Scheduler.Time.GetElapsedTime(at) < s_askAgainAfter;
 
-    /// <summary>Tries the newest form first, because each checks more than the one before. Returns null if the cluster has none.</summary>
+    /// <summary>
+    /// Returns one result byte per write, or null if the cluster supports no form of the append. The newest form goes first, because it
+    /// checks the most.
+    /// </summary>
     private async Task<ReadOnlyMemory<byte>?> TryAppendAsync(List<RecordWrite> writes)
     {
         for (var level = FeatureLevel.IdRecords; level >= FeatureLevel.Appends; level--)

@@ -4,10 +4,13 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Writing;
 
-/// <summary>A record that waits to be stored, with its head and its index entries.</summary>
-/// <param name="persistenceId">The persistence id.</param>
-/// <param name="knownHighest">The highest stored sequence number that the writer knows of.</param>
-/// <param name="cancellationToken">Once it is cancelled, the write is no longer sent.</param>
+/// <summary>
+/// A pending journal write: events of one persistence ID that are stored atomically as one <see cref="EventRecord"/>, together with their
+/// index entries and the ID's head (its highest sequence number). Its task completes when the write is stored or has failed.
+/// </summary>
+/// <param name="persistenceId">The persistence ID.</param>
+/// <param name="knownHighest">The head that the writer expects. The write is rejected if the stored one differs.</param>
+/// <param name="cancellationToken">Cancels the write unless it has already been sent.</param>
 internal sealed class RecordWrite(string persistenceId, long knownHighest, CancellationToken cancellationToken) : TaskCompletionSource
 {
     private readonly List<StoredEvent> _events = new(1);
@@ -27,10 +30,10 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
 
     public int OperationCount => AppendRecord.UntaggedKeys + TagCount;
 
-    /// <summary>An upper bound for the write's share of the request.</summary>
+    /// <summary>An upper bound for the size of this write in a request.</summary>
     public long SizeBytes { get; private set; }
 
-    /// <summary>The head that has made the store refuse this write, or null.</summary>
+    /// <summary>The stored head that caused this write to be rejected, or null.</summary>
     public long? ConflictingHead { get; private set; }
 
     /// <inheritdoc cref="AppendRecord.Continues"/>
@@ -48,7 +51,7 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
 
     public long LastSequenceNr => _events[^1].SequenceNr;
 
-    /// <summary>Whether the head is expected to be missing.</summary>
+    /// <summary>Whether this is the first write of the persistence ID, so that no head is expected to exist.</summary>
     private bool IsFirst => knownHighest == 0;
 
     public void Add(ReadOnlySpan<StoredEvent> events, long sizeBytes)
@@ -66,13 +69,13 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
         TrySetException(RecordErrors.Unexpected(stored, knownHighest));
     }
 
-    /// <summary>Returns a write that stores the same events as the first ones of their id.</summary>
+    /// <summary>Returns a copy of this write that expects the persistence ID to have no events.</summary>
     public RecordWrite AsFirst() => Copy(highest: 0);
 
-    /// <summary>Returns a write for another attempt.</summary>
+    /// <summary>Returns a copy of this write for another attempt.</summary>
     public RecordWrite Again() => Copy(knownHighest);
 
-    /// <summary>Ends this write as its last attempt has ended.</summary>
+    /// <summary>Completes this write with the outcome of its last attempt.</summary>
     public void EndLike(RecordWrite attempt)
     {
         ConflictingHead = attempt.ConflictingHead;
@@ -83,7 +86,7 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
         append, Id, knownHighest, _events[^1].SequenceNr, (IReadOnlyCollection<string>?)_tags ?? [],
         new EventRecord(0, Id.IsHashed ? persistenceId : "", _events).WriteTo(scratch.Reset()).Written);
 
-    /// <summary>Adds the comparison that refuses a second writer or a hole, and the puts.</summary>
+    /// <summary>Adds this write to a transaction: the comparison that rejects a second writer or a gap, and the puts.</summary>
     public void AddTo(TxnRequest txn, List<RequestOp> puts, PersistenceKeys keys, Epoch epoch, int lastPosition)
     {
         var record = new EventRecord(epoch.Number, Id.IsHashed ? persistenceId : "", _events);

@@ -5,8 +5,15 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Writing;
 
-/// <summary>Stores the records of different persistence ids in one transaction, in the current <see cref="Epoch"/>.</summary>
-/// <remarks>For clusters without the append command. A transaction is sent again only if it has had no effect.</remarks>
+/// <summary>
+/// The fallback of <see cref="RecordCommitter"/> for clusters without the append command: stores the writes of different persistence IDs in
+/// one plain transaction.
+/// </summary>
+/// <remarks>
+/// Index keys contain the current <see cref="Epoch"/> (a numbered section of the indexes), so the transaction is conditional on the cached
+/// epoch, and is retried if that has ended. If a sequence number conflicts, the writes are sent separately to find the culprit. A
+/// transaction is sent again only if it has had no effect.
+/// </remarks>
 internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
 {
     private const int MaxEpochChanges = 100;
@@ -46,7 +53,7 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
         write.Refuse(IdRecord.Decode(head));
     }
 
-    /// <summary>Returns false if the comparison of a head failed.</summary>
+    /// <summary>Returns false if the highest sequence number of a persistence ID was not the expected one.</summary>
     private async Task<bool> TryCommitAsync(IReadOnlyList<RecordWrite> writes)
     {
         for (var changes = 0; changes < MaxEpochChanges; changes++)
@@ -65,7 +72,7 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
             QuorumError.Overloaded, $"this write conflicted with others {MaxEpochChanges} times, and nothing was stored. Reduce the load");
     }
 
-    /// <summary>Returns the new epoch, which another writer may have started.</summary>
+    /// <summary>Starts the next epoch unless another writer already has, and returns it.</summary>
     private async Task<Epoch> StartEpochAfterAsync(Epoch ended)
     {
         var txn = new TxnRequest
@@ -78,7 +85,10 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
         return Epoch.Read(response.Responses[^1].ResponseRange);
     }
 
-    /// <summary>Flat transactions on single keys need no cost estimate on the nodes, and their responses stay below 2 KiB.</summary>
+    /// <summary>
+    /// Builds the transaction. It stays flat and uses single keys where possible, so that the nodes need no cost estimate and the response
+    /// stays below 2 KiB.
+    /// </summary>
     private TxnRequest Build(IReadOnlyList<RecordWrite> writes, Epoch epoch)
     {
         var txn = new TxnRequest

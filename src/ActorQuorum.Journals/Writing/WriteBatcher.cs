@@ -4,7 +4,10 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Writing;
 
-/// <summary>Combines the writes that queue up while earlier appends are in progress. No write waits for a timer.</summary>
+/// <summary>
+/// Group commit for journal writes to one cluster: the writes that queue up while an append is in flight are combined into the next append,
+/// so no write waits for a timer. One sender loop normally suffices, and up to four run while the queue is long.
+/// </summary>
 internal sealed class WriteBatcher(RecordCommitter committer)
 {
     /// <summary>Writes are combined up to this size. A larger write gets its own append.</summary>
@@ -18,10 +21,10 @@ internal sealed class WriteBatcher(RecordCommitter committer)
     private long _queuedBytes;
     private int _senders;
 
-    /// <summary>Whether a further append is worth its fixed cost.</summary>
+    /// <summary>Whether the queue is long enough that another concurrent append is worth its fixed cost.</summary>
     private bool IsLong => _queue.Count >= LongQueue || _queuedBytes >= MaxBatchBytes;
 
-    /// <summary>Takes as many writes as one append can have, and at least one.</summary>
+    /// <summary>Dequeues as many writes as fit in one append, and at least one if any is waiting.</summary>
     public static List<RecordWrite> TakeBatch(Queue<RecordWrite> waiting)
     {
         List<RecordWrite> batch = [];
@@ -36,7 +39,7 @@ internal sealed class WriteBatcher(RecordCommitter committer)
         return batch;
     }
 
-    /// <summary>Stores a record. The previous write of its persistence id must have completed.</summary>
+    /// <summary>Queues a write, and returns its task. The previous write of the same persistence ID must have completed.</summary>
     public Task WriteAsync(RecordWrite write)
     {
         lock (_queue)
@@ -69,7 +72,7 @@ internal sealed class WriteBatcher(RecordCommitter committer)
         }
     }
 
-    /// <summary>Returns null, and ends the calling sender, if it is not needed.</summary>
+    /// <summary>Dequeues the next batch. Returns null if the calling sender is no longer needed, and must then stop.</summary>
     private List<RecordWrite>? TakeBatch()
     {
         lock (_queue)
