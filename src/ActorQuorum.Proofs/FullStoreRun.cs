@@ -7,10 +7,18 @@ using ActorQuorum.TestKit.Disk;
 namespace ActorQuorum.Proofs;
 
 /// <summary>
-/// A run in which three nodes have small disks of different sizes, and the store is as large as the cluster permits. A member that was
-/// down while the values were replaced must come back with its vote, and so must an empty one. Deletes must free space, and a member must
-/// be able to continue alone. All invariants are checked at every step.
+/// A deterministic simulation of a full cluster: three nodes have small disks of different sizes, and the store is filled until writes are
+/// rejected.
 /// </summary>
+/// <remarks>
+/// All invariants are checked at every step, and the scenario verifies that:
+/// <list type="number">
+/// <item>A member that was down while the values were replaced catches up without losing its log or its vote.</item>
+/// <item>A member with a wiped disk rejoins.</item>
+/// <item>Deletes and a compaction free space.</item>
+/// <item>A member can continue as a single-node cluster with the same data.</item>
+/// </list>
+/// </remarks>
 internal sealed class FullStoreRun
 {
     private const int MinCapacityBytes = 400_000;
@@ -18,7 +26,7 @@ internal sealed class FullStoreRun
     private const int MaxKeys = 1000;
     private const double SettleSeconds = 120;
 
-    /// <summary>Longer than it takes a node to notice a smaller disk, and to tell the others.</summary>
+    /// <summary>Longer than a node needs to notice a smaller disk and report it to the others.</summary>
     private static readonly TimeSpan s_noticeTime = TimeSpan.FromSeconds(70);
 
     private readonly SplitMix64 _random;
@@ -72,7 +80,9 @@ internal sealed class FullStoreRun
         if (!condition) throw new GuaranteeViolationException("MemberComesBack", problem);
     }
 
-    /// <summary>Puts new keys until the cluster keeps refusing them. The store must then take half of the smallest disk.</summary>
+    /// <summary>
+    /// Writes new keys until the cluster keeps rejecting them. The store must then occupy at least half of the smallest disk.
+    /// </summary>
     private void Fill()
     {
         var wantedBytes = Cluster.Nodes.Min(node => node.Disk.CapacityBytes) / 2;

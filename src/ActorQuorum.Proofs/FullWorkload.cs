@@ -2,7 +2,10 @@ using ActorQuorum.TestKit;
 
 namespace ActorQuorum.Proofs;
 
-/// <summary>The run with faults, as <c>aq simulate</c> makes it by default.</summary>
+/// <summary>
+/// The default options of <c>aq simulate</c>, with all workloads and faults. Some features are enabled for only a fraction of the seeds,
+/// using coprime moduli so that all their combinations occur.
+/// </summary>
 internal static class FullWorkload
 {
     public static SimulationOptions For(ulong seed) => new()

@@ -9,8 +9,9 @@ using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 namespace ActorQuorum.Proofs.JournalClusters;
 
 /// <summary>
-/// Saves a backup of one cluster while the journal grows, and restores it at the end. Until the cluster is accepted, its ids must get an
-/// error with its name. Afterwards an id can have lost its last events, but no recovery may pass over a hole.
+/// The restore scenario of the multi-cluster journal simulation: backs up one random cluster while clusters are being added, and restores
+/// it at the end. Until an operator accepts the restored cluster, requests for its persistence IDs must fail with an error that names it.
+/// Afterwards, an ID may have lost its last events, but no recovery may skip a gap.
 /// </summary>
 internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
 {
@@ -78,7 +79,7 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         Require(isNamed, "RestoresAreNamed", $"cluster {Name} is restored, but {what} has got: {error}");
     }
 
-    /// <summary>Events may be missing only if their delete belongs to the history that is left.</summary>
+    /// <summary>Recovers a persistence ID, and checks that events are missing only if the surviving history has deleted them.</summary>
     private async Task RecoverAsync(JournalRouter router, string id)
     {
         List<long> numbers = [0];

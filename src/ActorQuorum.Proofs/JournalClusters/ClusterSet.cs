@@ -13,7 +13,10 @@ using ActorQuorum.TestKit.Programs;
 
 namespace ActorQuorum.Proofs.JournalClusters;
 
-/// <summary>The clusters of a run, which share one clock, and the programs that use them. A cluster's endpoint is its name.</summary>
+/// <summary>
+/// The environment of the multi-cluster journal simulation: two to four simulated clusters on one virtual clock, and the programs
+/// (simulated application processes) that use them. A cluster's name also serves as its endpoint.
+/// </summary>
 internal sealed class ClusterSet
 {
     private const int Nodes = 3;
@@ -43,15 +46,17 @@ internal sealed class ClusterSet
 
     public SplitMix64 Random => Programs.Random;
 
-    /// <summary>From now on, the cluster's endpoint leads to this node.</summary>
+    /// <summary>Redirects a cluster's endpoint to a restored node.</summary>
     public void Replace(int cluster, SimulatedNode restored) => _restored[cluster] = restored;
 
-    /// <summary>Starts a program that repeats a step. After an error of the store it starts the step again, as an actor would.</summary>
-    /// <param name="name">The name in traces.</param>
+    /// <summary>
+    /// Starts a program that runs a step in a loop. After an error from the store, it starts the step again, as a restarted actor would.
+    /// </summary>
+    /// <param name="name">The program's name in traces.</param>
     /// <param name="begin">Runs at each start of the program, and returns the step.</param>
     public void Start(string name, Func<JournalProgram, Func<Task>> begin)
     {
-        // A program that has crashed shortly before StopPrograms is restarted after it.
+        // A program that crashed shortly before StopPrograms is restarted afterwards, and must then do nothing.
         var stops = _stops;
         Programs.Start(name, (program, _) => stops == _stops ? RepeatAsync(program, begin) : Task.CompletedTask);
     }
@@ -94,19 +99,22 @@ internal sealed class ClusterSet
         }
     }
 
-    /// <summary>One process, with its connections to the clusters.</summary>
+    /// <summary>One simulated application process, with its connections to the clusters.</summary>
     internal sealed class JournalProgram(ClusterSet clusters, ProgramProcess program)
     {
         private readonly Dictionary<(int Cluster, SimulatedNode? Node), IStoreGateway> _gateways = [];
 
         public ProgramProcess Process => program;
 
-        /// <summary>While this is not zero, each endpoint leads to another cluster.</summary>
+        /// <summary>
+        /// Simulates a misconfiguration: while this is not zero, each endpoint leads to the cluster that many positions further on.
+        /// </summary>
         public int Swap { get; set; }
 
         public QuorumStore Open(string name) => new(new Endpoint(() => Connect(Array.IndexOf(clusters.Names, name))));
 
-        /// <param name="namesAll">Whether the setup names all clusters. Otherwise the program finds them in the map.</param>
+        /// <summary>Creates a router for the simulated journal.</summary>
+        /// <param name="namesAll">Whether all clusters are configured. Otherwise the router finds them in the journal's map.</param>
         /// <param name="isTolerant">See <see cref="JournalRouter.TakesAnyMap"/>.</param>
         public JournalRouter CreateRouter(bool namesAll, bool isTolerant = false)
         {

@@ -7,7 +7,10 @@ using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalClusters;
 
-/// <summary>Writes secret events beside others, erases their id, and then searches every file of every node for them.</summary>
+/// <summary>
+/// The erasure workload of <see cref="JournalClustersRun"/>. It writes events with a recognizable payload, erases their persistence ID (a
+/// permanent deletion that also purges the disk), and then checks that no file on any simulated node still contains the payload or the ID.
+/// </summary>
 internal sealed class Erasures(ClusterSet clusters, EventLedger ledger)
 {
     private static readonly TimeSpan s_maxWritePause = TimeSpan.FromSeconds(1);
@@ -22,7 +25,9 @@ internal sealed class Erasures(ClusterSet clusters, EventLedger ledger)
         return () => EraseAsync(program, router);
     });
 
-    /// <summary>A request with an unknown outcome could arrive after the erasure, so each failure begins with another id.</summary>
+    /// <summary>
+    /// Each attempt uses a new persistence ID, because a write that failed with an unknown outcome could still arrive after the erasure.
+    /// </summary>
     private async Task EraseAsync(JournalProgram program, JournalRouter router)
     {
         _number++;
@@ -32,7 +37,7 @@ internal sealed class Erasures(ClusterSet clusters, EventLedger ledger)
         var highest = 0L;
         for (var round = 0; round < 3; round++)
         {
-            // The id shares its index keys with a neighbour, and its values are sometimes large enough for a value file.
+            // Writing two persistence IDs together makes them share index keys. Some payloads are large enough to go to a value file.
             var payload = Encoding.ASCII.GetBytes(secret.PadRight((int)clusters.Random.Below(200)));
             var write = ledger.CreateWrite(id, highest, out var events, payload);
             await writer.WriteInOrderAsync([write, ledger.CreateWrite($"near {_number} {round}", 0, out _)]);

@@ -5,7 +5,11 @@ using ActorQuorum.TestKit;
 
 namespace ActorQuorum.Proofs.JournalClusters;
 
-/// <summary>All events that any program has stored or read. Each has a serial number as its timestamp.</summary>
+/// <summary>
+/// The reference model of <see cref="JournalClustersRun"/>: it records every journal event that a simulated application has written or
+/// read, so that recoveries and projections can be checked against it. Each event carries a unique serial number in its timestamp field,
+/// and events with even serial numbers are tagged.
+/// </summary>
 internal sealed class EventLedger(ClusterSet clusters)
 {
     public const string Tag = "even";
@@ -15,16 +19,20 @@ internal sealed class EventLedger(ClusterSet clusters)
     private readonly List<(string Id, long To, long Head)> _deletes = [];
     private long _serial;
 
-    /// <summary>Each seed has other ids, and so other slices. One is so long that its name is a hash.</summary>
+    /// <summary>
+    /// The persistence IDs under test. They differ for each seed, so that they fall into different slices, and the last is so long that the
+    /// journal stores it as a hash.
+    /// </summary>
     public string[] Ids { get; } = [.. Enumerable.Range(0, 8).Select(i => $"{i}-{clusters.Random.Below(9999)}".PadRight(i == 7 ? 70 : 0))];
 
     public int Count => _serials.Count;
 
-    /// <summary>The events that a reader must get.</summary>
+    /// <summary>The events that have not been deleted, which every reader must therefore receive.</summary>
     public IEnumerable<(string Id, long SequenceNr, bool HasTag)> Kept => _serials
         .Where(next => next.Key.SequenceNr > _deletedTo.GetValueOrDefault(next.Key.Id))
         .Select(next => (next.Key.Id, next.Key.SequenceNr, next.Value % 2 == 0));
 
+    /// <summary>Fails the simulation with a violation of the named guarantee unless the condition holds.</summary>
     public static void Require(bool holds, string guarantee, FormattableString problem)
     {
         if (!holds) throw new GuaranteeViolationException(guarantee, FormattableString.Invariant(problem));
@@ -48,6 +56,7 @@ internal sealed class EventLedger(ClusterSet clusters)
         return write;
     }
 
+    /// <summary>Records an event that was written or read, and checks that no different event has the same sequence number.</summary>
     public void Learn(string id, StoredEvent next) => Require(
         _serials.TryAdd((id, next.SequenceNr), next.Timestamp) || _serials[(id, next.SequenceNr)] == next.Timestamp,
         "OneEventPerSequenceNumber", $"'{id}' has two different events with number {next.SequenceNr}");
@@ -58,11 +67,16 @@ internal sealed class EventLedger(ClusterSet clusters)
         _deletes.Add((id, to, head));
     }
 
-    /// <summary>Whether a writer has deleted an event while it relied on no later head than this one.</summary>
+    /// <summary>
+    /// Whether the event was deleted by a writer whose highest known sequence number was at most <paramref name="head"/>.
+    /// </summary>
     public bool WasDeleted(string id, long sequenceNr, long head) =>
         _deletes.Exists(delete => delete.Id == id && delete.To >= sequenceNr && delete.Head <= head);
 
-    /// <summary>Returns the highest sequence number. The recovery must have every event that was known when it began.</summary>
+    /// <summary>
+    /// Recovers a persistence ID through the given callbacks, checks that the replay contains every undeleted event that was known when it
+    /// began, and returns the highest sequence number.
+    /// </summary>
     public async Task<long> RecoverAsync(
         string id, Func<Task<long>> readHighest, Func<KeyName, long, IAsyncEnumerable<List<StoredEvent>>> replay)
     {

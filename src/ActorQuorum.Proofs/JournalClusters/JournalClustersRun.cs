@@ -7,12 +7,20 @@ using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
 
 namespace ActorQuorum.Proofs.JournalClusters;
 
+/// <summary>What one <see cref="JournalClustersRun"/> exercised, for coverage reports.</summary>
 internal readonly record struct JournalCounts(int Events, int Moves, int Interruptions, int Erasures, int Restores);
 
 /// <summary>
-/// A journal grows from one cluster to up to four, while writers, projections and an eraser use it, and each cluster has its own faults.
-/// Two operators add the clusters at once, and often give up halfway. At the end, one cluster is restored.
+/// A seeded simulation of an Akka.Persistence journal that is sharded over several clusters. The journal grows from one cluster to as many
+/// as four while writers, projections and an eraser use it.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Each cluster gets its own injected faults, while two operators add clusters concurrently and often cancel halfway.</item>
+/// <item>The faults stop. All clusters must then get added, writes must succeed, and projections must catch up.</item>
+/// <item>One cluster is restored from a backup, and the journal must accept it.</item>
+/// </list>
+/// </remarks>
 internal sealed class JournalClustersRun
 {
     private const double SettleSeconds = 120;

@@ -5,7 +5,11 @@ using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalClusters;
 
-/// <summary>Live queries that resume from stored text. Each must get its events once, and those of an id in their order.</summary>
+/// <summary>
+/// The read workload of <see cref="JournalClustersRun"/>: live journal queries that stop at random and resume from their stored offset.
+/// Each must receive its events exactly once, in order for each persistence ID, while slices (hash partitions of the persistence IDs) move
+/// between clusters.
+/// </summary>
 internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
 {
     private readonly List<Projection> _all = [];
@@ -13,7 +17,9 @@ internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
 
     public bool IsStopping { get; set; }
 
-    /// <summary>Says what a projection still lacks, or returns null.</summary>
+    /// <summary>
+    /// Describes an event or ID that a projection has not yet received, or returns null if all projections have caught up.
+    /// </summary>
     public string? FindMissing()
     {
         foreach (var (id, sequenceNr, hasTag) in ledger.Kept)
@@ -33,7 +39,7 @@ internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
         _all.AddRange(Enumerable.Range(0, 2).Select(i => new Projection($"worker {i}", Tag, SliceRange.ForWorker(i, 2), null)));
         foreach (var projection in _all)
         {
-            // A projection that begins late must pass many seals at once.
+            // A projection that starts late must catch up across many slice moves (seals) at once.
             var startsAt = clusters.Random.Below(2) == 0 ? TimeSpan.Zero : clusters.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(10));
             clusters.Start(projection.Name, program =>
             {

@@ -10,8 +10,9 @@ using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 namespace ActorQuorum.Proofs.JournalClusters;
 
 /// <summary>
-/// Programs that compete for the same ids. Like running actors, they recover an id only after a failure. One has an old plugin, and one
-/// sometimes reaches the wrong clusters. Those two may get errors, but no wrong answers.
+/// The write workload of <see cref="JournalClustersRun"/>: three simulated applications that compete to write the same persistence IDs.
+/// Like running actors, they mostly rely on their cached highest sequence number, and recover after a failure. One application emulates an
+/// older plugin, and another sometimes connects to the wrong clusters; these two may get errors, but never wrong results.
 /// </summary>
 internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
 {
@@ -40,7 +41,9 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         };
     }
 
-    /// <summary>With a correct setup, only another writer is a reason to refuse a write.</summary>
+    /// <summary>
+    /// Checks that a correctly configured application has a write rejected only because of a conflict with another writer.
+    /// </summary>
     private static async Task RequireServedAsync(JournalProgram program, Func<Task> work)
     {
         try
@@ -63,7 +66,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
                 id, async () => (recovery = await IdRecovery.BeginAsync(router, new(id), default)).Head,
                 (_, to) => recovery!.ReplayAsync(1, to, default));
 
-            // The actor may persist much later.
+            // Sometimes stop after the recovery, like an actor that persists much later.
             if (clusters.Random.Below(2) == 0 && heads.TryAdd(id, highest)) return;
         }
 
@@ -80,7 +83,9 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
             Require(page.Count == 0, "DeletesLeaveNothing", $"'{id}' still has events up to {to}");
     }
 
-    /// <summary>It uses the classes for one cluster directly, as earlier releases do.</summary>
+    /// <summary>
+    /// Creates a writer that emulates earlier releases, which use the single-cluster classes directly and know nothing of routing.
+    /// </summary>
     private Func<Task> BeginOld(JournalProgram program)
     {
         var store = program.Open(JournalMap.FirstName);

@@ -11,18 +11,18 @@ using Google.Protobuf;
 namespace ActorQuorum.Proofs.JournalOperators;
 
 /// <summary>
-/// The state machine of one cluster, without Raft and without a disk. So a run can afford many backups, restores and copies. The other run
-/// of the journal has whole clusters.
+/// A fake cluster that consists only of the key-value state machine, with no Raft and no disk. It is cheap enough for
+/// <see cref="JournalOperatorRun"/> to make many backups, restores and copies. A backup is simply the list of applied commands.
 /// </summary>
 internal sealed class BareCluster
 {
-    /// <summary>A restore skips revisions, as the real one does by the clock.</summary>
+    /// <summary>How far a restore bumps the revision. A real restore derives the bump from the clock.</summary>
     private const long RevisionsPerRestore = 1_000_000;
 
     private readonly KeyValueStore _store = new();
     private readonly List<ReadOnlyMemory<byte>> _log = [];
 
-    /// <param name="raftId">It must be higher than that of each earlier cluster.</param>
+    /// <param name="raftId">The cluster ID, which must be higher than that of every cluster created earlier.</param>
     /// <param name="backup">The result of <see cref="SaveBackup"/>, or null for an empty cluster.</param>
     public BareCluster(ulong raftId, IEnumerable<ReadOnlyMemory<byte>>? backup = null)
     {
@@ -41,10 +41,10 @@ internal sealed class BareCluster
 
     public ReadOnlyMemory<byte>[] SaveBackup() => [.. _log];
 
-    /// <summary>Returns null if the cluster has no map of the journal.</summary>
+    /// <summary>Returns this cluster's record of the journal's routing map, or null if it has none.</summary>
     public JournalShare? FindShare(PersistenceKeys keys) => JournalShare.Find(_store.View.Keys, keys.Share.Span);
 
-    /// <summary>Returns each stored event's serial number, with the revision that has stored it.</summary>
+    /// <summary>Returns the serial number of each stored event, with the revision at which it was stored.</summary>
     public IEnumerable<(int Serial, long Revision)> ListEvents(PersistenceKeys keys)
     {
         var request = StoreReader.Request(PersistenceKeys.WithPrefix(keys.Key('e')), limit: 0);
@@ -57,7 +57,9 @@ internal sealed class BareCluster
     public CommandResult Propose(ReadOnlyMemory<byte> command, DateTimeOffset now) =>
         Apply(AppendBatch.NeedsStamp(command.Span) ? AppendBatch.Stamp(command, RaftId, now) : command);
 
-    /// <summary>Adds the header that a server would. In protobuf, fields can come in any order.</summary>
+    /// <summary>
+    /// Runs a query and appends the response header that a server would add, which is valid because protobuf fields may come in any order.
+    /// </summary>
     public CommandResult Query(ReadOnlyMemory<byte> query)
     {
         var result = _store.View.Query(query);

@@ -9,7 +9,10 @@ using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 
-/// <summary>The addresses of a run, and the cluster behind each. It delays requests, sometimes for long, and loses some answers.</summary>
+/// <summary>
+/// The fake network of <see cref="JournalOperatorRun"/>, which maps addresses to <see cref="BareCluster"/> instances. It delays every
+/// request, and while faults are enabled it adds occasional long delays and loses some responses to writes.
+/// </summary>
 internal sealed class BareNetwork(SplitMix64 random)
 {
     private static readonly TimeSpan s_usualDelay = TimeSpan.FromMilliseconds(3);
@@ -25,11 +28,17 @@ internal sealed class BareNetwork(SplitMix64 random)
     public BareCluster Create(IEnumerable<ReadOnlyMemory<byte>>? backup = null, bool isCopy = false) =>
         new(++_lastRaftId, backup) { IsCopy = isCopy };
 
+    /// <summary>Opens a store client for whichever cluster is at the address when a request arrives.</summary>
     /// <param name="address">The address.</param>
-    /// <param name="isForCopy">Whether the program has been given only a copy. It must change no original.</param>
+    /// <param name="isForCopy">
+    /// Whether the application was configured for a copy of the journal, in which case a write to an original cluster fails the run.
+    /// </param>
     public QuorumStore Open(string address, bool isForCopy = false) => new(new Gateway(this, address, isForCopy));
 
-    /// <summary>Returns the router of a program that names these clusters, and finds the others in the map.</summary>
+    /// <summary>
+    /// Creates the journal router of an application that is configured with the <paramref name="named"/> clusters and discovers the others
+    /// from the routing map.
+    /// </summary>
     public JournalRouter Route(PersistenceKeys keys, Dictionary<string, string> named, bool takesAnyMap = false, bool isForCopy = false)
     {
         var stores = named.ToDictionary(cluster => cluster.Key, cluster => Open(cluster.Value, isForCopy));
@@ -67,7 +76,7 @@ internal sealed class BareNetwork(SplitMix64 random)
             return result;
         }
 
-        /// <summary>It reports any change of the cluster, and no keys. The journal's queries only take it as a reason to read.</summary>
+        /// <summary>Reports any new revision, without events, because journal queries use a watch only as a signal to read again.</summary>
         public async IAsyncEnumerable<StoreChanges> WatchAsync(
             KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
         {

@@ -4,9 +4,14 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Proofs.JournalOperators;
 
 /// <summary>
-/// Adds clusters, saves backups, restores any of them at any address, and runs copies beside the original. It keeps two rules of the guide:
-/// it restores <c>first</c> only from a time when that had a map, and it restores all clusters to an older map only as a whole.
+/// A simulated administrator in <see cref="JournalOperatorRun"/> who adds clusters to the journal, saves backups, restores them (sometimes
+/// at a new address), and runs copies of the journal next to the original.
 /// </summary>
+/// <remarks>
+/// It obeys two documented rules about the routing map, which assigns persistence IDs to clusters. It never restores the cluster
+/// <c>first</c> to a time before that cluster had a map, and it never restores a single cluster if the newest version of the map would be
+/// lost.
+/// </remarks>
 internal sealed class ClusterOperator(Site site)
 {
     private static readonly string[] s_names = ["b", "c", "d"];
@@ -15,7 +20,7 @@ internal sealed class ClusterOperator(Site site)
     private readonly HashSet<string> _unaccepted = [];
     private readonly HashSet<string> _moved = [];
 
-    /// <summary>Some seeds have no restores, so that all their acknowledgements count.</summary>
+    /// <summary>A quarter of the seeds never restore, so that every acknowledged write must survive in those runs.</summary>
     private readonly bool _restores = site.Random.Below(4) > 0;
 
     private string? _adding;
@@ -35,7 +40,7 @@ internal sealed class ClusterOperator(Site site)
         _ => FinishAsync(),
     };
 
-    /// <summary>Accepts the restored clusters, and finishes what was interrupted.</summary>
+    /// <summary>Tells the journal to accept the restored clusters, and completes any interrupted addition or move.</summary>
     public async Task FinishAsync()
     {
         foreach (var name in _unaccepted.ToList())
@@ -65,7 +70,7 @@ internal sealed class ClusterOperator(Site site)
         site.Trace($"add {name}");
         if (site.Addresses.TryAdd(name, name)) Network.Clusters[name] = Network.Create();
 
-        // The clusters of the snapshots can have other slices than those of the events.
+        // The snapshot store may have its own routing map, which can assign slices differently from the journal's map.
         foreach (var router in site.Connect().Routers)
         {
             var relieves = name == s_names[0] && site.Random.Below(3) == 0 ? JournalMap.FirstName : null;
@@ -102,7 +107,10 @@ internal sealed class ClusterOperator(Site site)
         if (site.Random.Below(3) > 0) await FinishAsync();
     }
 
-    /// <summary>Restores all clusters beside the original. Half the time it does not make them a journal of their own.</summary>
+    /// <summary>
+    /// Restores a copy of every cluster next to the original, and checks that using the copy never changes the original. Half of the time
+    /// it skips the step that detaches the copies into an independent journal.
+    /// </summary>
     private async Task CopyAsync()
     {
         if (_adding is not null || _unaccepted.Count > 0) return;
@@ -140,6 +148,6 @@ internal sealed class ClusterOperator(Site site)
 
     private long[] GetVersions(BareCluster cluster) => Array.ConvertAll(site.Keys, keys => cluster.FindShare(keys)?.Version ?? 0);
 
-    /// <summary>A backup, with the version of each key prefix's map.</summary>
+    /// <summary>A backup of one cluster, with the version of the routing map for each key prefix.</summary>
     private sealed record Backup(string Name, ReadOnlyMemory<byte>[] Log, long[] Versions);
 }

@@ -4,7 +4,10 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 
-/// <summary>Erases, exports and imports ids while their actors run. It is often interrupted, and does not always try again.</summary>
+/// <summary>
+/// A simulated administrator in <see cref="JournalOperatorRun"/> who erases, exports and imports persistence IDs while their actors are
+/// running. Its commands are often canceled halfway, and are not always retried.
+/// </summary>
 internal sealed class IdOperator(Site site)
 {
     private readonly Dictionary<string, Export> _exports = [];
@@ -13,7 +16,10 @@ internal sealed class IdOperator(Site site)
 
     public int Imports { get; private set; }
 
-    /// <summary>The ids whose last erasure or import has not succeeded, has overlapped another one, or had an unfinished file.</summary>
+    /// <summary>
+    /// The persistence IDs that may fail to recover, because their last erasure or import failed, overlapped another, or used an incomplete
+    /// export.
+    /// </summary>
     public HashSet<string> Unfinished { get; } = [];
 
     public Task ActAsync()
@@ -62,7 +68,9 @@ internal sealed class IdOperator(Site site)
         Imports++;
     }
 
-    /// <summary>Exports the whole journal into an empty cluster. Each actor must get a state there that it had during the export.</summary>
+    /// <summary>
+    /// Exports the whole journal and imports it into an empty cluster, where each actor must recover a state that it had during the export.
+    /// </summary>
     private async Task MoveAllAsync()
     {
         site.Trace($"export all ids");
@@ -80,6 +88,9 @@ internal sealed class IdOperator(Site site)
         Imports++;
     }
 
-    /// <summary>The export of a half imported id has a warning, and its import cannot repair that id.</summary>
+    /// <summary>
+    /// An export of one persistence ID. It is unfinished if it was taken from a half-imported ID: the export then carries a warning, and
+    /// importing it cannot repair the ID.
+    /// </summary>
     private sealed record Export(List<ExportItem> Items, bool IsUnfinished);
 }

@@ -3,13 +3,17 @@ using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 
+/// <summary>What one <see cref="JournalOperatorRun"/> exercised, for coverage reports.</summary>
 internal readonly record struct OperatorCounts(int Events, int Recoveries, int Erasures, int Imports, int Moves, int Restores, int Copies);
 
 /// <summary>
-/// Actors with snapshots compete for a few ids, while two operators do anything in any order. A recovery must give a state that the id
-/// really had, and the latest one unless a restore has lost it. Otherwise it must fail. At the end, the operators do what the errors say,
-/// and then all ids must work.
+/// A seeded simulation that tests the Akka.Persistence plugins against administrative commands. Persistent actors with snapshots compete
+/// for a few persistence IDs, while two simulated operators erase, import, add clusters and restore backups in random order.
 /// </summary>
+/// <remarks>
+/// A recovery must either fail or return a state that the ID really had, and that state must be the latest unless an operator discarded it.
+/// At the end the operators apply the documented remedies, after which every ID must work and the projections must catch up.
+/// </remarks>
 internal sealed class JournalOperatorRun
 {
     private const int MaxRounds = 20;
@@ -68,7 +72,10 @@ internal sealed class JournalOperatorRun
         _site.ThrowIfLeft();
     }
 
-    /// <summary>A rare actor stays idle for long, and so outlives what the operators do.</summary>
+    /// <summary>
+    /// Starts an actor that randomly recovers, saves a snapshot or persists. With <paramref name="isRare"/> it idles for long periods, so
+    /// that its cached state becomes stale through the operators' commands.
+    /// </summary>
     private void StartActor(string name, PluginProcess program, string id, bool isRare)
     {
         SimulatedActor? actor = null;

@@ -5,14 +5,14 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 
-/// <summary>The journal and the snapshot store of one process.</summary>
+/// <summary>The journal and snapshot store plugins of one simulated application process in <see cref="JournalOperatorRun"/>.</summary>
 internal sealed class PluginProcess
 {
-    /// <summary>Larger states have chunks.</summary>
+    /// <summary>Snapshots larger than this are split into chunks. The size is tiny so that chunking is exercised.</summary>
     private const int ChunkBytes = 48;
 
-    /// <param name="keys">The journal, and the snapshot store if it has its own prefix.</param>
-    /// <param name="route">Creates a router.</param>
+    /// <param name="keys">The key prefix of the journal, followed by that of the snapshot store if it differs.</param>
+    /// <param name="route">Creates the router, which finds the cluster of a persistence ID, for a key prefix.</param>
     public PluginProcess(PersistenceKeys[] keys, Func<PersistenceKeys, JournalRouter> route)
     {
         Routers = Array.ConvertAll(keys, next => route(next));

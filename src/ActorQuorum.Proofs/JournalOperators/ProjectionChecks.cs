@@ -10,8 +10,9 @@ using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 namespace ActorQuorum.Proofs.JournalOperators;
 
 /// <summary>
-/// Two projections, with their results in a store that is never restored. One is the runner, whose workers keep changing and overlap. The
-/// other one follows the guide by hand, and drops its unfinished batch at each error.
+/// Runs two projections in <see cref="JournalOperatorRun"/> and checks that neither misses an event. The first uses the library's
+/// projection runner, with a changing number of overlapping workers, and writes to a store that is never restored. The second is
+/// hand-written as the documentation advises: it tracks its own offset and discards its partial batch after an error.
 /// </summary>
 internal sealed class ProjectionChecks
 {
@@ -34,7 +35,9 @@ internal sealed class ProjectionChecks
         _store = site.Network.Open(Results);
     }
 
-    /// <summary>Does the work of the reporting process, and lets the projection go on after an import or a restore.</summary>
+    /// <summary>
+    /// Reports the projection's progress to each journal cluster, and resumes the projection if an import or a restore has halted it.
+    /// </summary>
     public async Task ReportAsync()
     {
         var plan = CreatePlan();
@@ -99,12 +102,12 @@ internal sealed class ProjectionChecks
         }
     }
 
-    /// <summary>Says what a projection still lacks, or returns null.</summary>
+    /// <summary>Describes an event that a projection has not yet handled, or returns null if both have caught up.</summary>
     public async Task<string?> FindMissingAsync()
     {
         var results = await _store.ReadAllAsync(StoreRange.StartingWith(Results)).ToListAsync();
 
-        // A restore can bring back events that an earlier one has lost.
+        // Duplicates are allowed after a restore, because it can bring back events that an earlier restore lost.
         var repeated = _site.Ledger.Restores > 0 ? null : results.Find(entry => entry.Version > 1);
         Require(repeated is null, "ProjectionsCountOnce", $"the runner has stored {repeated?.Key} twice");
         var seen = results.Select(entry => entry.Key.ToString()).ToHashSet();
@@ -150,7 +153,7 @@ internal sealed class ProjectionChecks
         _mustRebuild |= error.InnerException is UnknownOffsetException;
     }
 
-    /// <summary>Deletes the results with the offsets, and so fences the workers that still run.</summary>
+    /// <summary>Deletes the read model together with the offsets, which also fences the workers that are still running.</summary>
     private async Task RebuildAsync()
     {
         Require(_site.Ledger.Restores > 0, "ProjectionsMissNothing", $"the runner asks for a rebuild without a restore");

@@ -7,7 +7,10 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 
-/// <summary>Calls the journal and the snapshot store as the plugins do for one incarnation of a persistent actor.</summary>
+/// <summary>
+/// Emulates one incarnation of a persistent actor for <see cref="JournalOperatorRun"/>, by making the same journal and snapshot calls as
+/// the Akka.Persistence plugins. Each event is a serial number, and the state is the list of events so far.
+/// </summary>
 internal sealed class SimulatedActor
 {
     private readonly PluginProcess _program;
@@ -43,7 +46,7 @@ internal sealed class SimulatedActor
         static int ReadSerial(StoredEvent next) => next.Damage is { } damage ? throw damage : BitConverter.ToInt32(next.Payload.Bytes);
     }
 
-    /// <summary>Stores the events that lead to a state, in one atomic write.</summary>
+    /// <summary>Persists, in one atomic write, the events by which <paramref name="next"/> extends the current state.</summary>
     public async Task PersistAsync(int[] next)
     {
         var write = new RecordWrite(Id, _incarnation.Head, default);
@@ -55,8 +58,8 @@ internal sealed class SimulatedActor
             new(sequenceNr, Scheduler.UtcNow.Ticks, _writerGuid, "", [], new(0, "", BitConverter.GetBytes(serial)));
     }
 
-    /// <summary>Saves a snapshot, and then deletes as the guide advises.</summary>
-    /// <param name="keptEvents">How many events stay before the snapshot, or null for all.</param>
+    /// <summary>Saves a snapshot, and then deletes older snapshots and events.</summary>
+    /// <param name="keptEvents">The number of events to keep before the snapshot, or null to delete nothing.</param>
     public async Task SnapshotAsync(int? keptEvents)
     {
         var whole = new SnapshotManifest(Scheduler.UtcNow, new(0, "", MemoryMarshal.AsBytes(State.AsSpan()).ToArray()));

@@ -9,7 +9,10 @@ using ActorQuorum.TestKit.Programs;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 
-/// <summary>The shared state of a run's actors, operators and projections.</summary>
+/// <summary>
+/// The environment that the actors, operators and projections of a <see cref="JournalOperatorRun"/> share: virtual clock, seeded random
+/// numbers, fake clusters and reference model. It also starts their simulated processes.
+/// </summary>
 internal sealed class Site
 {
     private static readonly TimeSpan s_maxPatience = TimeSpan.FromMilliseconds(150);
@@ -18,7 +21,7 @@ internal sealed class Site
 
     public Site(SimulationOptions options)
     {
-        // The cluster only supplies the clock and the processes.
+        // This simulated cluster stores no data. It only supplies the virtual clock and hosts the processes.
         Clock = new(CommandSet.Current, nodes: 1, options.Seed);
         _programs = new(Clock, options with { Faults = [] });
         Network = new(Random);
@@ -35,22 +38,22 @@ internal sealed class Site
 
     public StateLedger Ledger { get; } = new();
 
-    /// <summary>The journal, and the snapshot store if it has its own prefix.</summary>
+    /// <summary>The key prefix of the journal, followed by that of the snapshot store if it differs.</summary>
     public PersistenceKeys[] Keys { get; }
 
     public string[] Ids { get; }
 
-    /// <summary>The present address of each cluster. That of the first one is its name.</summary>
+    /// <summary>The current address of each cluster, by name. The first cluster's address is always its name.</summary>
     public Dictionary<string, string> Addresses { get; } = new() { [JournalMap.FirstName] = JournalMap.FirstName };
 
     public bool IsEnding { get; set; }
 
-    /// <summary>The programs that still have a step under way.</summary>
+    /// <summary>The number of simulated processes that have not finished.</summary>
     public int Running { get; private set; }
 
     public T Choose<T>(IReadOnlyList<T> items) => items[(int)Random.Below(items.Count)];
 
-    /// <summary>Returns a process that knows only the first cluster.</summary>
+    /// <summary>Creates plugins that are configured with the first cluster only, and discover the others.</summary>
     public PluginProcess Connect() => new(Keys, keys => Network.Route(keys, new() { [JournalMap.FirstName] = JournalMap.FirstName }));
 
     public void Trace(FormattableString step) => Clock.TraceFault(step);
@@ -64,7 +67,7 @@ internal sealed class Site
         Running--;
     });
 
-    /// <summary>Starts a program that repeats a step until the run ends. An error of the store only ends that step.</summary>
+    /// <summary>Starts a process that repeats a step until the run ends. An expected store error aborts only the current step.</summary>
     public void Repeat(string name, TimeSpan maxPause, Func<Task> step) => Start(name, async () =>
     {
         while (!IsEnding)
@@ -74,7 +77,7 @@ internal sealed class Site
         }
     });
 
-    /// <summary>Returns false if a step has failed, or was given up.</summary>
+    /// <summary>Runs a step, and returns false if it failed with an expected error or was canceled.</summary>
     public async Task<bool> TryAsync(string name, Func<Task> step)
     {
         try
@@ -89,7 +92,7 @@ internal sealed class Site
         }
     }
 
-    /// <summary>Runs an operator's command, and often interrupts it.</summary>
+    /// <summary>Runs an operator's command, and cancels it after a random delay in one case out of three.</summary>
     public async Task InterruptAsync(Func<CancellationToken, Task> command)
     {
         using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, Scheduler.Time);

@@ -3,37 +3,44 @@ using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 namespace ActorQuorum.Proofs.JournalOperators;
 
 /// <summary>
-/// Knows each state that an actor has had. An event is a serial number, and a state is the list of its events. So each event has exactly
-/// one true state, and the first event of that state names a life of the id.
+/// The reference model of <see cref="JournalOperatorRun"/>: it records every state that an actor has had, and checks that recovered states
+/// are real, current and not erased.
 /// </summary>
+/// <remarks>
+/// An event is a unique serial number, and a state is a list of events. The last event therefore identifies the only valid state, and the
+/// first event identifies the incarnation of the persistence ID between erasures. An erasure, import or restore is called a disturbance,
+/// and voids earlier acknowledgements.
+/// </remarks>
 internal sealed class StateLedger
 {
     private readonly Dictionary<int, int[]> _states = [];
     private readonly Dictionary<string, Id> _ids = [];
 
-    /// <summary>The number of restores and imports that have begun or ended. Either can bring back or lose what it likes.</summary>
+    /// <summary>
+    /// A counter that increases at each restore and at the start and end of each import, since these can bring back or lose any event.
+    /// </summary>
     public int Upheavals { get; private set; }
 
     public int Restores { get; private set; }
 
-    /// <summary>The events that were gone until a restore. A projection may have passed their place meanwhile.</summary>
+    /// <summary>The events that a restore brought back. A projection may have passed their offsets while they were missing.</summary>
     public HashSet<int> Returned { get; } = [];
 
-    /// <summary>The acknowledged events that no operator has touched since. Their actors can have deleted them.</summary>
+    /// <summary>The acknowledged events that no operator command has affected since, although their actors may have deleted them.</summary>
     public IEnumerable<int> Untouched => _ids.Values.SelectMany(id => id.Untouched);
 
     public int Events => _states.Count;
 
     public int Recoveries { get; private set; }
 
-    /// <summary>Returns the state after a new event.</summary>
+    /// <summary>Creates a new event, and returns the state that results from appending it.</summary>
     public int[] Extend(int[] state)
     {
         int[] next = [.. state, _states.Count + 1];
         return _states[next[^1]] = next;
     }
 
-    /// <summary>Returns what a request that begins now can rely on.</summary>
+    /// <summary>Captures what a request that starts at this moment may rely on.</summary>
     public Expectation Expect(string id) => new(id, Get(id).Acknowledged, [.. Get(id).Erased], Get(id).Disturbances, Upheavals);
 
     public void OnAcknowledged(Expectation before, int[] state)
@@ -53,13 +60,14 @@ internal sealed class StateLedger
         Require(!isErased, "ErasedStatesStayGone", $"{text}, which was erased");
     }
 
-    /// <summary>Returns what to call when the erasure has succeeded.</summary>
+    /// <summary>Records the start of an erasure, and returns a callback to invoke when the erasure has succeeded.</summary>
     public Action BeginErasure(string id)
     {
         var known = Get(id);
         var upheavals = Upheavals;
 
-        // A first event that is still under way can be stored after the erasure, and begins a new life then.
+        // Only an acknowledged incarnation counts as erased, because an in-flight first event can be stored after the erasure and start a
+        // new one.
         var life = known.Acknowledged.Take(1).ToList();
         Disturb(known);
         return () =>
@@ -68,7 +76,7 @@ internal sealed class StateLedger
         };
     }
 
-    /// <summary>While work that can remove events is under way, an acknowledgement promises nothing.</summary>
+    /// <summary>Runs an erasure or import, during which acknowledged writes to the persistence ID are not guaranteed to survive.</summary>
     public async Task DisturbAsync(string id, bool isImport, Func<Task> work)
     {
         var known = Get(id);
@@ -121,7 +129,7 @@ internal sealed class StateLedger
     {
         public int[] Acknowledged { get; set; } = [];
 
-        /// <summary>The first events of the lives that are erased.</summary>
+        /// <summary>The first event of each erased incarnation.</summary>
         public HashSet<int> Erased { get; } = [];
 
         public int Disturbances { get; set; }
@@ -134,4 +142,5 @@ internal sealed class StateLedger
     }
 }
 
+/// <summary>What the model knew about a persistence ID when a request started, against which the request's result is checked.</summary>
 internal sealed record Expectation(string Id, int[] Acknowledged, int[] Erased, int Disturbances, int Upheavals);

@@ -9,15 +9,16 @@ using ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 namespace ActorQuorum.Proofs.Loads;
 
-/// <summary>A change to a key of the load. <paramref name="Value"/> is null for a deletion.</summary>
+/// <summary>A committed change to a key of the generated load. <paramref name="Value"/> is null for a deletion.</summary>
 internal sealed record LoadChange(long Revision, string Key, string? Value)
 {
     public override string ToString() => $"{(Value is null ? "the delete" : "the put")} of {Key[..LoadShape.MinKeyBytes]} at {Revision}";
 }
 
 /// <summary>
-/// The committed changes to the keys of a load, ordered by revision and then by key. They are derived from the commands, and not from
-/// the history that watches read. A store only tells which commands have made a revision.
+/// The events that watchers of the generated load must receive, ordered by revision and then by key. They are derived from the committed
+/// Raft entries, so that they are independent of the MVCC history under test. A private store is used only to learn which commands created
+/// a revision.
 /// </summary>
 internal sealed class LoadChanges(CommittedIsDurable committed)
 {
@@ -82,7 +83,10 @@ internal sealed class LoadChanges(CommittedIsDurable committed)
         }
     }
 
-    /// <summary>The transactions of a load have no comparisons, and their nested transactions are empty.</summary>
+    /// <summary>
+    /// Applies only the top-level success branch, because generated transactions have no comparisons and their nested transactions write
+    /// nothing.
+    /// </summary>
     private void ApplyTxn(ReadOnlyMemory<byte> request)
     {
         foreach (var step in TxnRequest.Parser.ParseFrom(request.Span).Success)
@@ -92,7 +96,7 @@ internal sealed class LoadChanges(CommittedIsDurable committed)
         }
     }
 
-    /// <summary>A put of the batch that was refused, or is a repetition, has no new revision.</summary>
+    /// <summary>Applies a batch of puts, skipping rejected and duplicate puts, which create no revision.</summary>
     private void PutAll(PutBatch batch, CommandResult result, long revision)
     {
         var results = new Queue<CommandResult>(PutResults.Decode(result, batch.Count()));

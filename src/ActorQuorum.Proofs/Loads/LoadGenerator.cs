@@ -4,9 +4,12 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Proofs.Loads;
 
-/// <summary>Generates the operations of one writer of a shape. They depend only on the shape, and not on the answers.</summary>
-/// <param name="shape">The shape.</param>
-/// <param name="writer">The position in <see cref="LoadShape.Writers"/>.</param>
+/// <summary>
+/// Generates the operations of one writer in a resource-pressure test. The sequence depends only on the <see cref="LoadShape"/> (the
+/// workload's parameters), never on responses, so that a seed reproduces it.
+/// </summary>
+/// <param name="shape">The workload's parameters.</param>
+/// <param name="writer">The writer's index in <see cref="LoadShape.Writers"/>.</param>
 internal sealed class LoadGenerator(LoadShape shape, int writer)
 {
     private const int LargeLeaseSeconds = 10;
@@ -22,12 +25,12 @@ internal sealed class LoadGenerator(LoadShape shape, int writer)
     private readonly LoadKeys _keys = new(shape, writer);
     private readonly SplitMix64 _random = new(shape.Seed ^ (0x6E4E_2A70 + (ulong)writer));
 
-    /// <summary>The first of this writer's lease ids.</summary>
+    /// <summary>The first of this writer's lease IDs.</summary>
     private readonly long _firstLease = (writer + 1L) << 32;
 
     private long _puts;
 
-    /// <summary>Returns operations without end. Repeat a refused one after a pause, or the writer skips its keys.</summary>
+    /// <summary>Returns an endless sequence of operations. The caller must retry a rejected operation, or its keys are skipped.</summary>
     public IEnumerable<LoadOperation> Load() => _kind switch
     {
         LoadKind.Queue => UseQueue(),
@@ -39,7 +42,7 @@ internal sealed class LoadGenerator(LoadShape shape, int writer)
         _ => Repeat(() => NextPuts(lease: 0)),
     };
 
-    /// <summary>Returns the operations that remove what <see cref="Load"/> has stored so far. Each may be repeated.</summary>
+    /// <summary>Returns idempotent operations that delete what <see cref="Load"/> has stored so far.</summary>
     public IEnumerable<LoadOperation> CleanUp() => _kind switch
     {
         LoadKind.LargeLease when shape.RevokesLeases => [new LoadOperation.Delete(new LeaseRevokeRequest { ID = _firstLease })],
@@ -87,7 +90,10 @@ internal sealed class LoadGenerator(LoadShape shape, int writer)
         return new(txn);
     }
 
-    /// <summary>A cube of chains: its parsed form is many times as large as the request.</summary>
+    /// <summary>
+    /// Builds a transaction whose parsed form is many times larger than the request: three wide levels of nesting, with a chain of empty
+    /// transactions at each leaf.
+    /// </summary>
     private LoadOperation.Write NextNestedTransaction()
     {
         var put = NextPut(lease: 0);
@@ -96,7 +102,7 @@ internal sealed class LoadGenerator(LoadShape shape, int writer)
         var txn = new TxnRequest();
         for (var level = 0; level < chainLength; level++) txn = Nest(txn, 1);
 
-        // The widths along a path, and the put, count towards one limit.
+        // The operation limit applies to the sum of the widths along one nesting path, plus the put.
         var maxWidth = (LoadShape.UsualTxnOperations - MaxNestedChain - 1) / 3;
         var width = Math.Min(maxWidth, (int)Math.Cbrt((double)roomBytes / (NestedLevelBytes * (chainLength + 3))));
         txn = Nest(Nest(Nest(txn, width), width), width);
@@ -166,7 +172,7 @@ internal sealed class LoadGenerator(LoadShape shape, int writer)
             yield break;
         }
 
-        // A request for each key of a full store would take most of the run, so the batches delete the rest.
+        // Deleting a full store key by key would take most of the run, so range deletes remove the rest.
         var singles = shape.Deletes == DeleteStyle.Single ? Math.Min(_puts, MaxSingleDeletes) : 0;
         for (var put = _puts - singles; put < _puts; put++)
         {

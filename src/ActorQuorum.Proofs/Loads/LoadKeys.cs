@@ -7,8 +7,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Proofs.Loads;
 
 /// <summary>
-/// The keys of one writer, by number: <c>load/WRITER/GROUP/</c>, and then 16 hex digits before or after the padding. The group is one
-/// hex digit, so that a short request can delete a sixteenth of the keys.
+/// Maps key numbers to the keys of one <see cref="LoadGenerator"/> writer. A key is <c>load/WRITER/GROUP/</c> followed by 16 hex digits and
+/// padding, in either order. The group is one hex digit, so that a short range delete can remove a sixteenth of the keys.
 /// </summary>
 internal sealed class LoadKeys(LoadShape shape, int writer)
 {
@@ -17,7 +17,7 @@ internal sealed class LoadKeys(LoadShape shape, int writer)
 
     public const int Groups = 16;
 
-    /// <summary>The most that the encoding of a put with a lease adds to a transaction.</summary>
+    /// <summary>The maximum encoding overhead of a put with a lease inside a transaction.</summary>
     public const int OperationOverheadBytes = 28;
 
     private const int NumberBytes = 16;

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Proofs.Loads;
 
-/// <summary>What a writer does.</summary>
+/// <summary>The write pattern of one <see cref="LoadGenerator"/> in a resource-pressure test.</summary>
 internal enum LoadKind
 {
     /// <summary>Puts new keys, and deletes none.</summary>
@@ -47,7 +47,10 @@ internal enum DeleteStyle
     Transaction,
 }
 
-/// <summary>A condition of a run, apart from its writers. Most are absent from each shape.</summary>
+/// <summary>
+/// An optional adverse condition in a resource-pressure test, in addition to the write load. Each <see cref="LoadShape"/> enables only a
+/// few.
+/// </summary>
 internal enum Hardship
 {
     /// <summary>Watchers start at old revisions. With real processes, clients also scan all keys.</summary>
@@ -56,18 +59,18 @@ internal enum Hardship
     /// <summary><c>storage.maintenance-rate</c> is far below the rate of the writes.</summary>
     SlowMerges,
 
-    /// <summary>The disk is slow for upkeep, but not for the log.</summary>
+    /// <summary>The disk is slow for background maintenance, but not for the Raft log.</summary>
     SlowUpkeepDisk,
 
     /// <summary>One member is behind a slow link.</summary>
     SlowLink,
 
-    /// <summary>Another program fills the disks for a while.</summary>
+    /// <summary>Another application temporarily fills the disks.</summary>
     SharedDisk,
 
     /// <summary>One member at a time crashes and starts again.</summary>
     Crashes,
 
-    /// <summary>A block of an index file is damaged on one member.</summary>
+    /// <summary>A block of an SSTable is corrupt on one member.</summary>
     IndexDamage,
 }

@@ -2,10 +2,12 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Proofs.Loads;
 
-/// <summary>One step of a writer.</summary>
+/// <summary>One step of a load-test writer, which <see cref="LoadGenerator"/> produces and <see cref="LoadSender"/> executes.</summary>
 internal abstract record LoadOperation
 {
-    /// <summary>A <c>PutRequest</c>, <c>TxnRequest</c> or <c>LeaseGrantRequest</c>. A store under pressure may refuse it.</summary>
+    /// <summary>
+    /// A <c>PutRequest</c>, <c>TxnRequest</c> or <c>LeaseGrantRequest</c>, which a store that is short of resources may reject.
+    /// </summary>
     public sealed record Write(IMessage Request) : LoadOperation;
 
     /// <summary>A <c>DeleteRangeRequest</c>, a <c>LeaseRevokeRequest</c>, or a <c>TxnRequest</c> that only deletes.</summary>

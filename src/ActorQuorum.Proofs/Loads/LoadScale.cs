@@ -1,6 +1,9 @@
 namespace ActorQuorum.Proofs.Loads;
 
-/// <summary>The sizes that a <see cref="LoadShape"/> is drawn for: tiny ones in the simulator, and real ones for processes.</summary>
+/// <summary>
+/// The size limits within which a <see cref="LoadShape"/> (a load test's random parameters) is chosen: tiny in the simulator, and realistic
+/// for real processes.
+/// </summary>
 /// <param name="RequestBytes">The nodes' <c>limits.request-size</c>. No generated request is larger.</param>
 /// <param name="MinDiskBytes">The smallest disk.</param>
 /// <param name="MaxDiskBytes">The largest disk.</param>

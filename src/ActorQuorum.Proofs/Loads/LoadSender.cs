@@ -13,13 +13,16 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Proofs.Loads;
 
-/// <summary>Sends the operations of one writer to a simulated cluster.</summary>
+/// <summary>
+/// Executes the operations that a <see cref="LoadGenerator"/> produces for one load-test writer, by sending them to a simulated cluster
+/// through a real client.
+/// </summary>
 internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
 {
-    /// <summary>About what the index needs for a key, besides the key itself.</summary>
+    /// <summary>The approximate index overhead per key, excluding the key itself.</summary>
     private const int KeyOverheadBytes = 150;
 
-    /// <summary>Parsing nested transactions is slow, so they count more, and a run sends fewer.</summary>
+    /// <summary>Nested transactions are slow to parse, so their cost is weighted to make a run send fewer of them.</summary>
     private const int NestedCostFactor = 8;
 
     private static readonly PersistenceKeys s_journal = new("pressure");
@@ -39,8 +42,8 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
         _ => 0,
     };
 
-    /// <summary>Makes one call of the client.</summary>
-    /// <exception cref="QuorumException">The operation was refused, or its outcome is unknown.</exception>
+    /// <summary>Sends one operation, without retrying it.</summary>
+    /// <exception cref="QuorumException">The operation was rejected, or its outcome is unknown.</exception>
     public async Task SendAsync(LoadOperation operation)
     {
         switch (operation)
@@ -85,13 +88,14 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
     {
         var result = await client.Client.Gateway.ProposeAsync(Encode(request), default);
 
-        // The alarm can enter the log just before a command.
+        // The NOSPACE alarm can enter the log just before this command, which then fails when it is applied.
         if (result.Error == EtcdErrors.NoSpace) throw new QuorumException(QuorumError.NoSpace, result.Error);
 
-        // A write that was repeated after a crash has taken effect, even if its answer is gone.
+        // A write that was retried after a crash has taken effect, even if its result is no longer stored.
         if (result.Error == Refusal.AnswerNotKept.Error) return;
 
-        // A lease can expire before its put arrives, and a repeated grant, revocation or compaction finds its work done.
+        // These errors are expected: a lease can expire before its put arrives, and a retried grant, revocation or compaction may already
+        // have been applied.
         var isExpected = result.IsSuccess || request is CompactionRequest || result.Error!.Contains("lease", StringComparison.Ordinal);
         if (!isExpected) throw new GuaranteeViolationException("ValidRequestsSucceed", $"a {request.Descriptor.Name}: {result.Error}");
     }
@@ -106,7 +110,7 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
             }
             catch (QuorumException)
             {
-                // ServiceProbes checks that keep-alives are answered.
+                // Ignored, because ServiceProbes separately checks that keep-alives succeed.
             }
 
             await Task.Delay(s_renewalPause, program.Time);
@@ -127,7 +131,7 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
         for (var i = 1; i <= append.Events; i++)
             write.Add([new(highest + i, 0, "", "", [], new(0, "", new byte[append.EventBytes]))], append.EventBytes);
 
-        // After a failure, only the store knows the highest number.
+        // Drop the cached sequence number first, so that it is read from the store again if this write fails.
         _highest.Remove(append.PersistenceId);
         await new RecordCommitter(_store, s_journal).CommitAsync([write]);
         await write.Task;

@@ -4,12 +4,15 @@ using ActorQuorum.Core;
 namespace ActorQuorum.Proofs.Loads;
 
 /// <summary>
-/// The workload and the limits of a run under pressure. Each seed leaves most features out, because an even mix of everything never
-/// fills anything (Groce and others 2012, "Swarm testing"). A shape does not depend on the simulator.
+/// The randomly chosen parameters of a resource-pressure test: writers, key and value sizes, disk size and adverse conditions. Both the
+/// simulator and the tests with real processes use it.
 /// </summary>
+/// <remarks>
+/// Each seed omits most features, because an even mix of all operations never exhausts any resource (Groce et al. 2012, "Swarm Testing").
+/// </remarks>
 internal sealed record LoadShape
 {
-    /// <summary>A key holds its writer's prefix and its own number.</summary>
+    /// <summary>The smallest key that can hold the writer's prefix and the key's number.</summary>
     public const int MinKeyBytes = 28;
 
     /// <summary>The default of <c>server.max-txn-ops</c>.</summary>
@@ -22,7 +25,7 @@ internal sealed record LoadShape
 
     public required LoadScale Scale { get; init; }
 
-    /// <summary>One element for each writer. A writer has one request under way at a time.</summary>
+    /// <summary>The write pattern of each writer. A writer has one request in flight at a time.</summary>
     public required ImmutableArray<LoadKind> Writers { get; init; }
 
     public required ImmutableArray<Hardship> Hardships { get; init; }
@@ -37,7 +40,7 @@ internal sealed record LoadShape
     /// <summary>The number of keys that a writer overwrites, or keeps before it deletes.</summary>
     public required int KeyCount { get; init; }
 
-    /// <summary>The number of puts in a request. More than one make a transaction.</summary>
+    /// <summary>The number of puts per request. Several puts are sent as one transaction.</summary>
     public required int PutsPerRequest { get; init; }
 
     public required DeleteStyle Deletes { get; init; }
@@ -92,7 +95,7 @@ internal sealed record LoadShape
 
     private static ImmutableArray<LoadKind> DrawWriters(SplitMix64 random)
     {
-        // The kinds that fill a disk are more frequent.
+        // List the kinds that fill a disk twice, so that they are picked more often.
         LoadKind[] kinds = [.. Enum.GetValues<LoadKind>(), LoadKind.Fill, LoadKind.LargeLease, LoadKind.Overwrite];
         var writers = Enumerable.Repeat(Pick(random, kinds), Pick(random, 1, 2, 4)).ToImmutableArray();
         return random.Below(3) == 0 ? writers.Add(Pick(random, kinds)) : writers;
@@ -117,7 +120,7 @@ internal sealed record LoadShape
         return (int)Math.Min(bytes, maxBytes);
     }
 
-    /// <summary>Draws a number from a range in which each doubling is about equally likely.</summary>
+    /// <summary>Picks a number from a roughly log-uniform distribution, in which each doubling of the range is equally likely.</summary>
     private static long Spread(SplitMix64 random, long min, long max)
     {
         var doublings = (long)Math.Ceiling(Math.Log2((double)max / min));

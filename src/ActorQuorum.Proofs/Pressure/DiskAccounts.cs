@@ -3,26 +3,36 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Proofs.Pressure;
 
-/// <summary>No account of the disk counts less than the files take, and no node fills its disk to the last byte by itself.</summary>
+/// <summary>
+/// Checks the nodes' disk space accounting in a <see cref="PressureRun"/>: a node must not underestimate the size of its files,
+/// overestimate its free space, fill its disk completely, or write far more than the load requires (write amplification).
+/// </summary>
 internal sealed class DiskAccounts(PressureContext context, PressureFaults faults)
 {
     private const string Guarantee = "AccountsCountAll";
 
-    /// <summary>Upkeep may leave this much garbage in a store of any size.</summary>
+    /// <summary>The garbage that background maintenance may leave in a store of any size.</summary>
     private const int GarbageBytes = PressureSettings.SegmentBytes;
 
-    /// <summary>A measurement can fall between two samples of the free space.</summary>
+    /// <summary>Tolerance for free space that the node measured between two of this checker's samples.</summary>
     private const int UnmeasuredBytes = PressureSettings.SegmentBytes / 8;
 
-    /// <summary>The median of the seeds is 3. Small keys and nearly full disks need the most.</summary>
+    /// <summary>
+    /// The maximum write amplification. The median over all seeds is 3, and small keys on nearly full disks cause the most.
+    /// </summary>
     private const int WritesPerByte = 20;
 
-    /// <summary>A fault can make a node fetch or rewrite its whole store, whatever the load was.</summary>
+    /// <summary>
+    /// An allowance of whole-disk rewrites, because a fault can make a node fetch or rewrite its entire store regardless of the load.
+    /// </summary>
     private const int DiskRewrites = 10;
 
     private static readonly TimeSpan s_samplePeriod = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Longer than upkeep waits for a snapshot, and than the time between two measurements of the disk.</summary>
+    /// <summary>
+    /// How long files must stay unchanged to count as idle. It exceeds both maintenance's wait for a snapshot and the interval between disk
+    /// measurements.
+    /// </summary>
     private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(7);
 
     private readonly SimulatedCluster _cluster = context.Cluster;
@@ -38,8 +48,10 @@ internal sealed class DiskAccounts(PressureContext context, PressureFaults fault
         }
     }
 
-    /// <summary>Runs until the value and index files stop changing, and then compares them with the accounts.</summary>
-    /// <returns>False if upkeep was still at work after <paramref name="within"/>.</returns>
+    /// <summary>
+    /// Runs until the value files and SSTables stop changing, and then compares their sizes with each node's own accounting.
+    /// </summary>
+    /// <returns>False if background maintenance was still active after <paramref name="within"/>.</returns>
     public bool CheckWhenIdle(TimeSpan within)
     {
         var deadline = context.Now + within;
@@ -63,7 +75,9 @@ internal sealed class DiskAccounts(PressureContext context, PressureFaults fault
         return true;
     }
 
-    /// <summary>Upkeep writes in proportion to the load, also on a disk that is so full that any garbage is worth freeing.</summary>
+    /// <summary>
+    /// Checks that the bytes written stay proportional to the load, even on a disk so full that reclaiming any garbage seems worthwhile.
+    /// </summary>
     public void CheckWrittenBytes(long acceptedBytes)
     {
         var writtenBytes = _cluster.Nodes.Max(node => node.Disk.WrittenBytes);
@@ -71,7 +85,10 @@ internal sealed class DiskAccounts(PressureContext context, PressureFaults fault
             context.Report("UpkeepIsProportional", $"a node has written {writtenBytes} bytes for a load of {acceptedBytes}");
     }
 
-    /// <summary>Deleted events take room until their compaction. A slow merge can read garbage for long, and change no file.</summary>
+    /// <summary>
+    /// Whether the node is down, shares its disk, or has pending work that changes no file for a while: a slow merge (LSM compaction), or
+    /// deleted journal events that await compaction.
+    /// </summary>
     private bool IsUnsettled(SimulatedNode node)
     {
         if (!node.IsRunning || faults.IsShared(node)) return true;

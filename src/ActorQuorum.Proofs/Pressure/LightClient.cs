@@ -9,10 +9,11 @@ using Google.Protobuf;
 namespace ActorQuorum.Proofs.Pressure;
 
 /// <summary>
-/// Reads the first few keys of the load, beside the writers. Whatever they have stored or deleted, such a read must stay short, because
-/// it then never waits for a scan. While the cluster has no hardship, it must also be answered promptly.
+/// Checks in a <see cref="PressureRun"/> that small reads stay cheap under heavy load. It periodically reads the first three keys, which
+/// must take few steps whatever the writers have stored or deleted, so that the read never queues behind long scans. Unless faults are
+/// injected, a single-key read must also return promptly.
 /// </summary>
-/// <remarks>A read takes no virtual time, so its length is checked in the steps of the <see cref="ReadMeter"/>.</remarks>
+/// <remarks>Reads take no virtual time, so their cost is measured in <see cref="ReadMeter"/> steps.</remarks>
 internal sealed class LightClient(PressureContext context)
 {
     private const string Guarantee = "LightClientsAreServed";
@@ -49,7 +50,7 @@ internal sealed class LightClient(PressureContext context)
         }
         catch (ValueUnavailableException) when (node.Values.WasDamaged)
         {
-            // Other checks cover the repair.
+            // Injected corruption may fail a read. Other checks verify that it is repaired.
         }
     }
 

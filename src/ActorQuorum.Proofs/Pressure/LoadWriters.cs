@@ -6,7 +6,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Proofs.Pressure;
 
-/// <summary>The programs that write the load of a shape, and later remove it. Whatever frees space must not be refused for space.</summary>
+/// <summary>
+/// The simulated applications that write the load of a <see cref="PressureRun"/> and later delete it. They also check that a request that
+/// frees space is never rejected for lack of space.
+/// </summary>
 internal sealed class LoadWriters(PressureContext context, PressureFaults faults)
 {
     private const int RateDoublings = 4;
@@ -14,7 +17,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
     private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan s_minPause = TimeSpan.FromMilliseconds(4);
 
-    /// <summary>The leader learns of another member's space a few seconds late.</summary>
+    /// <summary>How long the leader may take to learn of a change in another member's free space.</summary>
     private static readonly TimeSpan s_noticeTime = TimeSpan.FromSeconds(7);
 
     /// <summary>The bytes per second that all writers together try to store.</summary>
@@ -30,7 +33,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
 
     public int AcceptedOperations { get; private set; }
 
-    /// <summary>The first refusal for lack of space since the last accepted write.</summary>
+    /// <summary>When writes began to be rejected for lack of space, or null if a write has been accepted since.</summary>
     public TimeSpan? FullSince { get; private set; }
 
     public string LastFailure { get; private set; } = "no answer";
@@ -59,7 +62,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
 
     public void StartCompaction(long revision) => Start([new LoadOperation.Delete(new CompactionRequest { Revision = revision })]);
 
-    /// <summary>Puts new values that take a sixteenth of a disk.</summary>
+    /// <summary>Starts writing new values that total a sixteenth of a disk, to verify that the store accepts writes again.</summary>
     public void StartPuts()
     {
         var value = ByteString.CopyFrom(new byte[context.Shape.Scale.RequestBytes / 2]);

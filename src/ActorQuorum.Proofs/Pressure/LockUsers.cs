@@ -5,15 +5,15 @@ using ActorQuorum.TestKit.Programs;
 namespace ActorQuorum.Proofs.Pressure;
 
 /// <summary>
-/// Two programs that use the production <see cref="QuorumLocks"/>. One holds a lock for the whole run, and load alone must never cost
-/// it the lock. The other takes a new lock every second, which must work unless space is short.
+/// Two simulated applications that use <see cref="QuorumLocks"/> during a <see cref="PressureRun"/>. One holds a lock for the whole run,
+/// and must never lose it because of load alone. The other acquires a new lock every second, which must succeed unless disk space is short.
 /// </summary>
 internal sealed class LockUsers(PressureContext context, PressureFaults faults)
 {
     private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
 
-    /// <summary>A client can be connected to the member that a fault has hit, so the fault excuses failures for this long.</summary>
+    /// <summary>How long lock failures are tolerated after a fault, because the client may be connected to the affected member.</summary>
     private static readonly TimeSpan s_excusedTime = 2 * s_timeToLive;
 
     private bool _isStopping;
@@ -61,7 +61,7 @@ internal sealed class LockUsers(PressureContext context, PressureFaults faults)
         IsTaking = false;
     }
 
-    /// <summary>Returns null, or why the lock was not taken.</summary>
+    /// <summary>Acquires and releases a lock. Returns null on success, or else the reason for the failure.</summary>
     private async Task<string?> TryTakeAsync(ProgramProcess program, ProgramClient client, string name)
     {
         await using var locks = CreateLocks(program, client);

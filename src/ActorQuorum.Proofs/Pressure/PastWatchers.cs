@@ -7,7 +7,10 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Proofs.Pressure;
 
-/// <summary>Opens watches at old revisions. Each must get exactly the committed changes, unless they are compacted.</summary>
+/// <summary>
+/// Opens watches at random past revisions during a <see cref="PressureRun"/>, and checks that each delivers exactly the committed changes
+/// (<see cref="LoadChanges"/>), unless its start revision has been compacted.
+/// </summary>
 internal sealed class PastWatchers(PressureContext context)
 {
     private const string Guarantee = "WatchesMissNothing";

@@ -6,7 +6,10 @@ using ActorQuorum.TestKit.Programs;
 
 namespace ActorQuorum.Proofs.Pressure;
 
-/// <summary>The shared state of the parts of a <see cref="PressureRun"/>.</summary>
+/// <summary>
+/// The state that the workloads and checks of a <see cref="PressureRun"/> share: the simulated cluster, the load parameters, coverage
+/// counters and the violations found so far.
+/// </summary>
 internal sealed class PressureContext(SimulatedCluster cluster, LoadShape shape)
 {
     private readonly OrderedDictionary<string, string> _violations = [];
@@ -19,12 +22,12 @@ internal sealed class PressureContext(SimulatedCluster cluster, LoadShape shape)
 
     public SplitMix64 Random { get; } = new(shape.Seed ^ 0x92E5_5A2E);
 
-    /// <summary>The clients. They have no faults of their own.</summary>
+    /// <summary>The simulated client processes, into which no faults are injected.</summary>
     public ProgramSet Programs { get; } = new(cluster, new() { Seed = shape.Seed, Faults = [] });
 
     public Dictionary<PressureEvent, long> Counts { get; } = [];
 
-    /// <summary>When a write was last refused for lack of space.</summary>
+    /// <summary>When a write was last rejected for lack of space.</summary>
     public TimeSpan? RefusedAt { get; set; }
 
     public void Count(PressureEvent reached, long count = 1) => Counts[reached] = Counts.GetValueOrDefault(reached) + count;
@@ -39,7 +42,9 @@ internal sealed class PressureContext(SimulatedCluster cluster, LoadShape shape)
         _violations[guarantee] = FormattableString.Invariant($"at {Now.TotalSeconds:F1} s, ") + FormattableString.Invariant(problem);
     }
 
-    /// <exception cref="GuaranteeViolationException">It names the first violated guarantee, and describes all.</exception>
+    /// <exception cref="GuaranteeViolationException">
+    /// A violation was reported. The exception is named after the first one, and its message lists all of them.
+    /// </exception>
     public void ThrowIfViolated()
     {
         if (_violations.Count == 0) return;

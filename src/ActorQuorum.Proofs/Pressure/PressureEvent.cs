@@ -1,6 +1,8 @@
 namespace ActorQuorum.Proofs.Pressure;
 
-/// <summary>The events that a <see cref="PressureRun"/> counts, to show that its checks had something to check.</summary>
+/// <summary>
+/// The coverage counters of a <see cref="PressureRun"/>, which show that the run reached the situations that its checks are meant to test.
+/// </summary>
 internal enum PressureEvent
 {
     AcceptedWrite,

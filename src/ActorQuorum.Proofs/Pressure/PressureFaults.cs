@@ -9,7 +9,11 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.Proofs.Pressure;
 
-/// <summary>Injects the hardships of a shape, and tells the checks which failures they excuse.</summary>
+/// <summary>
+/// Injects the faults that a <see cref="LoadShape"/> selects for a <see cref="PressureRun"/>: slow disks and links, disks filled by another
+/// application ("shared" disks), crashes and SSTable corruption. It records when the cluster was impaired, so that the checks can tolerate
+/// the resulting failures.
+/// </summary>
 internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCalls)
 {
     private const int Reserve = PressureSettings.ReserveBytes;
@@ -24,21 +28,24 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     private readonly HashSet<SimulatedNode> _sharing = [];
     private readonly SplitMix64 _cutRandom = new(context.Shape.Seed ^ 0xC075_0FF0);
 
-    /// <summary>A slow link and damage hit this member. Then crashes do too, so that the other two are a healthy majority.</summary>
+    /// <summary>
+    /// The member that gets the slow link and the corruption. If it gets either, it also gets the crashes, so that the other two remain a
+    /// healthy majority.
+    /// </summary>
     private readonly SimulatedNode _victim = context.Cluster.Nodes[(int)context.Random.Below(context.Cluster.Nodes.Count)];
 
-    /// <summary>The member whose power has just failed. It crashes in the same instant.</summary>
+    /// <summary>The member whose power has just been cut, and which crashes at the same virtual time.</summary>
     private SimulatedNode? _unpowered;
 
     private bool _hasEnded;
 
-    /// <summary>When a member was last down, damaged or behind a slow link, or another program used several disks.</summary>
+    /// <summary>The last time at which a member was down, corrupt or behind a slow link, or several disks were shared.</summary>
     public TimeSpan? DisturbedAt { get; private set; }
 
-    /// <summary>When a disk last had less than a quarter of the reserve free, while no majority was healthy.</summary>
+    /// <summary>The last time at which a shared disk had less than a quarter of its reserve free while no majority was healthy.</summary>
     public TimeSpan? SqueezedAt { get; private set; }
 
-    /// <summary>When two members were last down or squeezed, and one of them was down.</summary>
+    /// <summary>The last time at which one member was down and a second was down or almost out of space.</summary>
     public TimeSpan? LackedMajorityAt { get; private set; }
 
     public TimeSpan? CrashedAt { get; private set; }
@@ -101,7 +108,10 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
         if (down > 0 && down + squeezed > 1) LackedMajorityAt = context.Now;
     }
 
-    /// <summary>A node may stop itself only because another program has filled its disk. It starts again when there is room.</summary>
+    /// <summary>
+    /// Handles a node that has stopped itself, which is allowed only while another application fills its disk. The node is restarted when
+    /// the space is released.
+    /// </summary>
     private void OnStopped(SimulatedNode node)
     {
         if (node == _unpowered) return;
@@ -149,7 +159,9 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
         else CrashNow(node);
     }
 
-    /// <summary>If the node makes no suitable call in time, it crashes between two calls.</summary>
+    /// <summary>
+    /// Cuts the node's power during a disk operation, or crashes the node between operations if no suitable operation occurs in time.
+    /// </summary>
     private void CrashAtDiskCall(SimulatedNode node)
     {
         var isWaiting = true;

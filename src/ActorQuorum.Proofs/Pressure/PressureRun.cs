@@ -6,10 +6,16 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.Proofs.Pressure;
 
 /// <summary>
-/// A run in which three nodes with small disks get the load of a <see cref="LoadShape"/>. The writers fill the store, delete their keys
-/// and compact. Then puts must work again without outside help. Locks, reads and deletes must be served all the time, and all
-/// invariants are checked at every step.
+/// A seeded simulation that drives three nodes with small disks to resource exhaustion, using the random load of a <see cref="LoadShape"/>.
+/// Locks, reads and deletes must be served throughout, and the simulator's invariants are checked at every step.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>The writers fill the store while faults are injected.</item>
+/// <item>They delete their keys and compact the history.</item>
+/// <item>Puts must then succeed again without operator help, and all members must converge to the same state.</item>
+/// </list>
+/// </remarks>
 internal sealed class PressureRun
 {
     private const int MaxOperations = 1000;
@@ -28,7 +34,9 @@ internal sealed class PressureRun
     private readonly DiskAccounts _accounts;
     private readonly TimeSpan _settleTime;
 
-    /// <summary>Uses only the seed, the trace and the harshness of the options. In a harsh run, crashes hit calls of the disk.</summary>
+    /// <summary>
+    /// Uses only the seed, the trace and <see cref="SimulationOptions.IsHarsh"/>, which makes crashes happen during disk operations.
+    /// </summary>
     public PressureRun(SimulationOptions options)
     {
         Shape = LoadShape.Draw(options.Seed, PressureSettings.Scale);
@@ -103,13 +111,15 @@ internal sealed class PressureRun
         _locks.StopTaking();
         Require(() => _writers.IsIdle && !_locks.IsTaking, "Liveness", "the writers wait for an answer");
 
-        // The other half delete while upkeep is still behind.
+        // Half of the runs wait for background maintenance here. The others start deleting while it still has a backlog.
         if (_context.Random.Below(2) == 0) _accounts.CheckWhenIdle(within: s_maxLoadTime);
     }
 
     private bool IsFull() => Cluster.Now - _writers.FullSince >= s_fullTime;
 
-    /// <summary>A store that is full of old versions must compact them by itself.</summary>
+    /// <summary>
+    /// Checks that a store that is full of old key versions, with few live keys, compacts itself and accepts writes again.
+    /// </summary>
     private void OnFull()
     {
         _context.Count(PressureEvent.FullStore);
@@ -146,7 +156,7 @@ internal sealed class PressureRun
         if (digests.Count > 1) _context.Report("SameState", $"the members have the states {string.Join(", ", digests)}");
     }
 
-    /// <summary>Ends the run if the condition does not become true, because the next phase depends on it.</summary>
+    /// <summary>Waits for a condition on which the next phase depends, and aborts the run with a violation if it times out.</summary>
     private void Require(Func<bool> condition, string guarantee, string problem)
     {
         if (RunUntil(condition, _settleTime)) return;
@@ -155,7 +165,9 @@ internal sealed class PressureRun
             guarantee, $"{problem} for {_settleTime.TotalSeconds} s: {_writers.LastFailure} ({string.Join(", ", disks)})");
     }
 
-    /// <summary>Polls, because some conditions are too slow for every step.</summary>
+    /// <summary>
+    /// Runs until the condition holds or the time is up. It polls, because some conditions are too expensive to evaluate at every step.
+    /// </summary>
     private bool RunUntil(Func<bool> condition, TimeSpan within)
     {
         var deadline = Cluster.Now + within;

@@ -3,7 +3,10 @@ using ActorQuorum.Proofs.Loads;
 
 namespace ActorQuorum.Proofs.Pressure;
 
-/// <summary>The limits of a <see cref="PressureRun"/>. Sizes are about a thousandth of the defaults, and keep their proportions.</summary>
+/// <summary>
+/// The node settings of a <see cref="PressureRun"/>. Sizes are about a thousandth of the defaults, in the same proportions, so that a short
+/// simulation can fill a disk.
+/// </summary>
 internal static class PressureSettings
 {
     public const int SegmentBytes = 64 << 10;
@@ -11,7 +14,7 @@ internal static class PressureSettings
 
     private const double SettleSeconds = 60;
 
-    /// <summary>Upkeep may read and write a full disk this often before the cluster must have recovered.</summary>
+    /// <summary>How many passes over a full disk background maintenance may need before the cluster must have recovered.</summary>
     private const int SettlePasses = 4;
 
     public static LoadScale Scale { get; } = new(SegmentBytes / 8, 8 * SegmentBytes, 60 * SegmentBytes);
@@ -46,7 +49,10 @@ internal static class PressureSettings
         },
     };
 
-    /// <summary>Returns the time that the cluster gets to free space. A low rate of upkeep is a setting, so it does not end.</summary>
+    /// <summary>
+    /// Returns how long the cluster may take to free space. It depends on the maintenance rate limit, which is a setting and so stays in
+    /// effect after the faults end.
+    /// </summary>
     public static TimeSpan GetSettleTime(LoadShape shape) =>
         TimeSpan.FromSeconds(SettleSeconds + (SettlePasses * shape.DiskBytes / GetMaintenanceRateBytes(shape)));
 

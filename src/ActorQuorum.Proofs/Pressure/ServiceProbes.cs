@@ -4,8 +4,9 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.Proofs.Pressure;
 
 /// <summary>
-/// While a majority is reachable, the cluster answers keep-alives, linearizable reads and deletes. Each is sent twice a second, to the
-/// members in turn. One of those sent in the last five seconds must have succeeded. A crash adds the time for an election.
+/// Checks during a <see cref="PressureRun"/> that the cluster keeps serving lease keep-alives, linearizable reads and deletes while a
+/// majority is available. Each kind of probe is sent twice a second, round-robin to the members, and at least one sent in the last five
+/// seconds must have succeeded. After a crash, the limit is extended by the time for an election.
 /// </summary>
 internal sealed class ServiceProbes(PressureContext context, PressureFaults faults)
 {
@@ -30,7 +31,7 @@ internal sealed class ServiceProbes(PressureContext context, PressureFaults faul
         });
         Start(new("ReadsAreServed", "read", node => _cluster.Get(node, MissingKey), () => faults.LackedMajorityAt));
 
-        // The key does not exist, so that the user's compaction stays at the newest revision.
+        // Delete a missing key, which creates no revision, so that the run's compaction is still at the latest revision.
         Start(new("DeletesAreServed", "delete", node => _cluster.Delete(node, MissingKey), () => faults.SqueezedAt));
     }
 

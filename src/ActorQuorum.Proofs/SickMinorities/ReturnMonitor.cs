@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Proofs.SickMinorities;
 
-/// <summary>Detects a drained member that returns to service without entries that another member applied seconds earlier.</summary>
+/// <summary>
+/// Checks in a <see cref="SickMinorityRun"/> that a drained member (one that stopped serving clients because it was unhealthy) catches up
+/// before it serves again. It must have applied every entry that any member had applied four seconds earlier.
+/// </summary>
 internal sealed class ReturnMonitor(SimulatedCluster cluster)
 {
     public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(50);
@@ -14,7 +17,9 @@ internal sealed class ReturnMonitor(SimulatedCluster cluster)
     private List<ReplicaView> _drained = [];
     private long _requiredIndex;
 
-    /// <summary>Call this once per <see cref="Period"/>. Returns the description of an early return, or null.</summary>
+    /// <summary>
+    /// Call this once per <see cref="Period"/>. Returns a description if a member has resumed serving too early, or else null.
+    /// </summary>
     public string? Sample()
     {
         var views = cluster.Nodes.Where(node => node.IsRunning).Select(node => node.Actors!.View).ToList();

@@ -6,7 +6,10 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.Proofs.SickMinorities;
 
-/// <summary>Keeps a member sick for a while. A supervisor starts the member again each time that it stops.</summary>
+/// <summary>
+/// Applies one randomly chosen <see cref="Sickness"/> to a member for a given duration in a <see cref="SickMinorityRun"/>, and then removes
+/// it. Like a process supervisor, it restarts the member whenever the member stops.
+/// </summary>
 internal sealed class SickMember(SimulatedCluster cluster, SimulatedNode node, SplitMix64 random, Sickness[] choices)
 {
     private const int Reserve = PressureSettings.ReserveBytes;

@@ -11,13 +11,20 @@ using ActorQuorum.TestKit.Programs;
 namespace ActorQuorum.Proofs.SickMinorities;
 
 /// <summary>
-/// Checks that a sick member is no worse than a dead one. A minority of the voters, and perhaps a learner, each get a
-/// <see cref="Sickness"/>. The others must soon serve all kinds of request, and nothing excuses them. After the cure, the sick ones must
-/// return by themselves, but only once they have caught up. In half of the runs, one more voter falls sick before that cure.
+/// A seeded simulation of gray failures, which checks that a degraded member harms the cluster no more than a crashed one.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>A minority of the voters, and sometimes a learner, each get a lasting fault (<see cref="Sickness"/>).</item>
+/// <item>The healthy members must serve every kind of request after at most a short outage, and the degraded members must drain (stop
+/// serving clients).</item>
+/// <item>In half of the runs, one more voter then gets a fault.</item>
+/// <item>When the faults end, the members must resume serving without help, but only after they have caught up.</item>
+/// </list>
+/// </remarks>
 internal sealed class SickMinorityRun
 {
-    /// <summary>The longest time for which a sickness may disturb the clients of the other members.</summary>
+    /// <summary>The longest outage that one degraded member may cause for the clients of healthy members.</summary>
     public static readonly TimeSpan MaxOutage = TimeSpan.FromSeconds(5);
 
     private const int DiskBytes = 60 * PressureSettings.SegmentBytes;
@@ -27,7 +34,10 @@ internal sealed class SickMinorityRun
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(700);
     private static readonly TimeSpan s_secondTrouble = TimeSpan.FromSeconds(12);
 
-    /// <summary>A member without descriptors reports an index file that it cannot open as corrupt, which no invariant allows.</summary>
+    /// <summary>
+    /// The faults for the second phase. File descriptor exhaustion is excluded, because the member then reports an SSTable that it cannot
+    /// open as corrupt, which the invariants forbid.
+    /// </summary>
     private static readonly Sickness[] s_diskTroubles = [.. Enum.GetValues<Sickness>().Where(kind => kind != Sickness.NoDescriptors)];
 
     private readonly ProgramSet _programs;
@@ -64,11 +74,11 @@ internal sealed class SickMinorityRun
                 UseAsync(program, _programs.Connect(program, Cluster, only: node).Store, MaxOutage, holdsLock: true));
         }
 
-        // Its member must withdraw before this client can move.
+        // This client may be connected to a degraded member, and can fail over only after that member drains, so it gets twice the time.
         _programs.Start("user of all", (program, client) => UseAsync(program, client.Store, 2 * MaxOutage, holdsLock: false));
         Cluster.RunFor(_programs.Random.Between(s_maxRound, 3 * s_maxRound));
 
-        // A disk counts as smaller only after a minute.
+        // Some runs are long, because a node lowers its estimate of the disk's size only after a minute.
         var duration = TimeSpan.FromSeconds(_programs.Random.Below(6) == 0 ? 75 : 16);
         var hasSecondTrouble = _programs.Random.Below(2) == 0;
         foreach (var member in _sick) member.Begin(hasSecondTrouble ? duration + MaxOutage + s_secondTrouble : duration);
@@ -103,7 +113,10 @@ internal sealed class SickMinorityRun
         _sick.AddRange(sick.Select(node => new SickMember(Cluster, node, random, Enum.GetValues<Sickness>())));
     }
 
-    /// <summary>A crowded disk can fill at any time. So this limits the sum of the outages, and not their end.</summary>
+    /// <summary>
+    /// Sends requests until the run ends. It limits the total outage time rather than when outages occur, because a nearly full disk can
+    /// fill up at any time.
+    /// </summary>
     private async Task UseAsync(ProgramProcess program, QuorumStore store, TimeSpan maxOutage, bool holdsLock)
     {
         var user = new SteadyUser(program.Name, store, program.Time, valueBytes: 16 << (int)_programs.Random.Below(8));
@@ -122,7 +135,10 @@ internal sealed class SickMinorityRun
         }
     }
 
-    /// <summary>The clients stop first, because a sick majority may reject puts. Either trouble can be the first to end.</summary>
+    /// <summary>
+    /// Degrades one more voter, and checks that the remaining healthy members do not drain. The clients stop first, because a degraded
+    /// majority may reject puts. Either fault can end first.
+    /// </summary>
     private void RunSecondTrouble(List<SimulatedNode> healthy)
     {
         _isEnding = true;

@@ -1,17 +1,20 @@
 namespace ActorQuorum.Proofs.SickMinorities;
 
-/// <summary>A trouble that a member gets, and keeps, in a <see cref="SickMinorityRun"/>.</summary>
+/// <summary>
+/// A lasting fault that degrades a member without killing it (a gray failure), injected by <see cref="SickMinorityRun"/>.
+/// </summary>
 internal enum Sickness
 {
-    /// <summary>Another program leaves less than the reserve, and takes whatever the node frees.</summary>
+    /// <summary>Another application leaves less free space than the node's reserve, and consumes whatever the node frees.</summary>
     FullDisk,
 
-    /// <summary>Another program leaves too little for the store to grow.</summary>
+    /// <summary>Another application leaves too little free space for the store to grow.</summary>
     CrowdedDisk,
 
     ReadOnlyDisk,
     SlowDisk,
     HungLog,
     HungDisk,
+    /// <summary>The process is out of file descriptors, so it cannot open files.</summary>
     NoDescriptors,
 }

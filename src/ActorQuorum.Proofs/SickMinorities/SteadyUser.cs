@@ -3,7 +3,10 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Proofs.SickMinorities;
 
-/// <summary>A client that sends each kind of request in turn. The simulator and the proof with real processes both use it.</summary>
+/// <summary>
+/// A probe client that measures availability by sending one request of each kind: put, get, watch, lock and delete.
+/// <see cref="SickMinorityRun"/> and its counterpart with real processes both use it.
+/// </summary>
 internal sealed class SteadyUser(string name, QuorumStore store, TimeProvider time, int valueBytes)
 {
     private const int Keys = 16;
@@ -12,7 +15,10 @@ internal sealed class SteadyUser(string name, QuorumStore store, TimeProvider ti
 
     public QuorumLocks CreateLocks() => new(store, new() { TimeToLive = TimeSpan.FromSeconds(10), Holder = name, Time = time });
 
-    /// <summary>Returns null if all requests have succeeded in time. Otherwise it returns what has failed.</summary>
+    /// <summary>
+    /// Sends one request of each kind. Returns null if all succeed within <paramref name="maxTime"/>, or else a description of the first
+    /// failure.
+    /// </summary>
     public async Task<string?> TryRoundAsync(TimeSpan maxTime)
     {
         using var timeout = new CancellationTokenSource(maxTime, time);
@@ -31,7 +37,7 @@ internal sealed class SteadyUser(string name, QuorumStore store, TimeProvider ti
             await using (var changes = store.WatchAsync(StoreRange.Of(key), found.ModRevision, token).GetAsyncEnumerator(token))
                 await changes.MoveNextAsync();
 
-            // A lock takes a lease and transactions, and its release is a delete.
+            // A lock exercises leases and transactions, and its release exercises a delete.
             step = "lock";
             await using var locks = CreateLocks();
             await using var held = await locks.AcquireAsync($"{name}-{_rounds}", token);
