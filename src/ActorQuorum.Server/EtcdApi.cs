@@ -16,9 +16,13 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server;
 
 /// <summary>
-/// A node's etcd API over gRPC and JSON, and its HTTP pages. Requests come from <see cref="EtcdServer"/> or from the host
-/// application's own Kestrel.
+/// The request pipeline of a node's client API. It creates the etcd services, and routes each HTTP request to gRPC, the JSON gateway, a
+/// health or metrics page, or the dashboard. Requests come from <see cref="EtcdServer"/> or from the host application's own Kestrel.
 /// </summary>
+/// <remarks>
+/// For graceful shutdown, calls are either short (allowed to finish) or long (streams and blocking calls, which are canceled). Key-value
+/// calls and lease keep-alives take fast paths that bypass the gRPC framework.
+/// </remarks>
 internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
 {
     // As in grpc-go, a message may exceed the request size limit by this much, to allow for its other fields.
@@ -119,7 +123,10 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         Calls.Dispose();
     }
 
-    /// <summary>A stream of calls ends by itself when the node begins to stop, and its last calls may finish like unary ones.</summary>
+    /// <summary>
+    /// Whether a call may finish during shutdown. The multiplexed stream of <see cref="CallService"/> counts as short, because it closes
+    /// itself when the node begins to stop and carries only unary calls.
+    /// </summary>
     private static bool IsShort(IMethod method) =>
         method.Type == MethodType.Unary ? !SlowRequestLog.IsWaitingCall(method.FullName) : method.FullName == CallService.Method;
 

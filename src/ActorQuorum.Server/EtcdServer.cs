@@ -97,11 +97,13 @@ public sealed partial class EtcdServer : IAsyncDisposable
             cancellationToken);
 
     /// <summary>
-    /// Stops listening, tells clients to move to another member, ends watches and other streams, and lets the other calls finish.
+    /// Stops listening, tells clients to move to another member, cancels watches and other streams, and lets the remaining calls finish.
     /// Call this before you stop the node, so that no write fails.
     /// </summary>
-    /// <remarks>This takes at most three seconds, and ends early without a quorum. Call <see cref="StopAsync"/> afterwards.</remarks>
-    /// <param name="cancellationToken">Ends the wait, without an exception.</param>
+    /// <remarks>
+    /// This takes at most three seconds, and returns early if the cluster has no quorum. Call <see cref="StopAsync"/> afterwards.
+    /// </remarks>
+    /// <param name="cancellationToken">Stops the wait, without throwing an exception.</param>
     /// <returns>A task that completes when the clients have closed their connections, or the wait has ended.</returns>
     public Task DrainAsync(CancellationToken cancellationToken = default) => _shutdown.DrainAsync(cancellationToken);
 

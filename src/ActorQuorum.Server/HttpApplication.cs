@@ -16,7 +16,7 @@ internal sealed class HttpApplication(EtcdApi api, RequestDelegate handle) : IHt
     {
         contextFeatures[typeof(IServiceProvidersFeature)] = api;
 
-        // Kestrel keeps the object of the previous request, so that a call allocates none.
+        // Reuse the context object that Kestrel kept from the previous request, to avoid an allocation per call.
         var container = contextFeatures as IHostContextContainer<HttpCall>;
         var call = container?.HostContext;
         if (call is null) call = new(new DefaultHttpContext(contextFeatures));

@@ -13,14 +13,15 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.Server;
 
 /// <summary>
-/// Holds a node's client and monitoring addresses while the node loads its data. It passes the liveness checks, and answers every other
-/// request with the progress. Dispose it before the <see cref="EtcdServer"/> starts.
+/// A placeholder server that listens on a node's client and monitoring addresses while the node loads its data, so that an orchestrator
+/// does not kill a node that starts slowly. Liveness probes succeed, and all other requests fail with a description of the startup
+/// progress. Dispose it before the <see cref="EtcdServer"/> starts.
 /// </summary>
 internal sealed class OpeningServer(Func<string> describe) : IHttpApplication<HttpContext>, IAsyncDisposable
 {
     private const int MaxConnections = 32;
 
-    /// <summary>etcd's Go client sends a write or a login to its next endpoint only after this error.</summary>
+    /// <summary>The error message that makes etcd's Go client retry a write or a login on its next endpoint.</summary>
     private const string NoConnection = "there is no connection available";
 
     private static readonly TimeSpan s_closeTimeout = TimeSpan.FromMilliseconds(200);
@@ -54,7 +55,7 @@ internal sealed class OpeningServer(Func<string> describe) : IHttpApplication<Ht
             }
             catch (Exception e) when (e is IOException or ArgumentException or OperationCanceledException)
             {
-                // The log still shows the progress.
+                // Continue without this listener. The startup progress is still logged.
             }
         }
     }
@@ -80,7 +81,7 @@ internal sealed class OpeningServer(Func<string> describe) : IHttpApplication<Ht
         const int Unavailable = StatusCodes.Status503ServiceUnavailable;
         if (GrpcMiddleware.IsGrpc(context.Request)) return AnswerGrpcAsync(context);
 
-        // A browser reloads until the real page is there.
+        // Make a browser reload until the dashboard is available.
         if (context.Request.Path == "/") context.Response.Headers["Refresh"] = "2";
         var reply = context.Request.Path.Value switch
         {
@@ -102,7 +103,10 @@ internal sealed class OpeningServer(Func<string> describe) : IHttpApplication<Ht
         return Encoding.ASCII.GetString(message).Contains(HealthService.Liveness, StringComparison.Ordinal);
     }
 
-    /// <summary>etcd's Go client takes turns among all open ports, so its writes would fail although other members serve.</summary>
+    /// <summary>
+    /// Detects writes from etcd's Go client, which balances round-robin over all open ports. They need the <see cref="NoConnection"/>
+    /// error, or they would fail although other members are serving.
+    /// </summary>
     private static bool IsGoWrite(HttpRequest request) =>
         request.Headers.UserAgent.ToString().Contains("grpc-go/", StringComparison.Ordinal)
         && request.Path.Value is "/etcdserverpb.KV/Put" or "/etcdserverpb.KV/DeleteRange" or "/etcdserverpb.KV/Txn"

@@ -18,11 +18,14 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Server;
 
-/// <summary>All gRPC services of a node. A service that is added here is also available to the JSON gateway.</summary>
+/// <summary>
+/// Registers all gRPC services of a node with ASP.NET Core gRPC, in a private service container that <see cref="EtcdApi"/> owns. A service
+/// that is added here is also available to the JSON gateway.
+/// </summary>
 internal sealed class ServerServices : IServiceRegistry, IDisposable
 {
-    // Size limits for messages on request streams. They are small because gRPC buffers each message until it is complete, and only
-    // its connection is charged for that.
+    // Size limits for messages on request streams. They are small because gRPC buffers each message until it is complete, and that memory
+    // counts only against the connection's budget.
     private const int LeaseMessageBytes = 1 << 10;
     private const int HealthMessageBytes = 1 << 10;
     private const int WatchMessageBytes = 64 << 10;

@@ -5,13 +5,23 @@ using ActorQuorum.Server.Listening;
 
 namespace ActorQuorum.Server;
 
-/// <summary>Stops an <see cref="EtcdServer"/> in an order that lets clients move to another member without a failed write.</summary>
+/// <summary>
+/// Shuts down an <see cref="EtcdServer"/> gracefully, in an order that lets clients move to another member without a failed write.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Ignore new connection attempts, accept those already in the listen backlog, and stop listening.</item>
+/// <item>Ask clients to close their connections.</item>
+/// <item>Cancel streams and blocking calls, and wait for the other calls to finish.</item>
+/// <item>In <see cref="StopAsync"/>, abort the remaining connections, and close the monitoring addresses last.</item>
+/// </list>
+/// </remarks>
 internal sealed class ServerShutdown(IQuorumNode node, PortListener clients, PortListener monitoring, EtcdApi api)
 {
     private static readonly TimeSpan s_backlogTimeout = TimeSpan.FromMilliseconds(200);
 
-    // HTTP/1 cannot announce the end of an idle connection. So a busy client gets this time to send one more request, whose response
-    // closes the connection.
+    // HTTP/1 has no way to announce that an idle connection will close, so an active client gets this long to send one more request, whose
+    // response closes the connection.
     private static readonly TimeSpan s_lastRequestTime = TimeSpan.FromMilliseconds(200);
 
     private readonly TaskCompletionSource _abort = new(TaskCreationOptions.RunContinuationsAsynchronously);

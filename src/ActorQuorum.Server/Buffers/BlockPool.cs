@@ -3,11 +3,11 @@ using System.Collections.Concurrent;
 
 namespace ActorQuorum.Server.Buffers;
 
-/// <summary>The free buffers of one size, for all connections.</summary>
+/// <summary>A bounded, process-wide pool of equally sized buffers, from which each <see cref="ConnectionMemory"/> rents.</summary>
 /// <param name="blocks">The size of a buffer, in units of <see cref="ConnectionMemory.BlockBytes"/>.</param>
-/// <param name="keptBytes">The size of the free buffers that it keeps.</param>
-/// <param name="minKept">The lowest number of those.</param>
-/// <param name="maxKept">The highest number of those.</param>
+/// <param name="keptBytes">The target total size of the idle buffers that the pool retains.</param>
+/// <param name="minKept">The lower bound of the pool's capacity, in buffers.</param>
+/// <param name="maxKept">The upper bound of the pool's capacity, in buffers.</param>
 internal sealed class BlockPool(int blocks, long keptBytes, int minKept, int maxKept)
 {
     private readonly ConcurrentQueue<Block> _free = [];

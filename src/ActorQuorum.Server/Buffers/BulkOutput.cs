@@ -4,8 +4,8 @@ using ActorQuorum.Server.Calls;
 namespace ActorQuorum.Server.Buffers;
 
 /// <summary>
-/// Gives the long writes of a fast connection large buffers. Its pipe would take one for every 4 KiB, which is more than the shared pool
-/// keeps, and the socket would have to pin each of them.
+/// Wraps a connection's output pipe so that large responses to a fast client are written into large buffers. Otherwise the pipe would rent
+/// one buffer per 4 KiB, which exhausts the shared pool and makes the socket pin each buffer separately.
 /// </summary>
 internal sealed class BulkOutput(IDuplexPipe transport, ConnectionMemory memory) : PipeWriter, IDuplexPipe
 {

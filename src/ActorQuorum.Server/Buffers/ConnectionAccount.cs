@@ -2,9 +2,13 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Server.Buffers;
 
-/// <summary>Charges client connections to a budget. When it is exhausted, the connection with the most unread data is closed.</summary>
+/// <summary>
+/// Limits the total memory of all client connections, so that slow or numerous clients cannot exhaust the heap. Each
+/// <see cref="ConnectionMemory"/> charges its buffers here, and when the budget runs out, the connection with the most buffered data is
+/// closed, preferring stalled ones.
+/// </summary>
 /// <param name="budget">The memory for all connections.</param>
-/// <param name="connectionBytes">The cost of a connection without the buffers of its streams.</param>
+/// <param name="connectionBytes">The fixed cost of a connection, excluding its streams' buffers.</param>
 /// <param name="time">Measures how long a connection has stalled.</param>
 internal sealed class ConnectionAccount(MemoryBudget budget, int connectionBytes, TimeProvider time)
 {
@@ -22,11 +26,14 @@ internal sealed class ConnectionAccount(MemoryBudget budget, int connectionBytes
 
     public TimeProvider Time => time;
 
-    /// <summary>Returns the memory for a new connection, or null if there is none. Dispose it when the connection has ended.</summary>
+    /// <summary>
+    /// Admits a new connection and returns its memory pool, or null if the budget is exhausted. Dispose the pool when the connection
+    /// closes.
+    /// </summary>
     /// <param name="abort">Closes the connection.</param>
     public ConnectionMemory? TryOpen(Action<long> abort)
     {
-        // Connections alone must leave room for buffers. Below that limit, only buffers can be in the way.
+        // If the fixed costs alone reach the budget, admit the connection only in place of a stalled one.
         while (IsFull())
             if (!TryEvict(onlyStalled: true))
                 return null;
@@ -36,7 +43,10 @@ internal sealed class ConnectionAccount(MemoryBudget budget, int connectionBytes
         return memory;
     }
 
-    /// <summary>Closes connections that hold buffers until there is room. Stalled ones go first.</summary>
+    /// <summary>
+    /// Reserves memory, closing connections that hold buffers (stalled ones first) until enough is free. Returns false if no such
+    /// connection is left.
+    /// </summary>
     public bool TryTake(long sizeBytes)
     {
         while (!budget.TryTakeRequest(sizeBytes))

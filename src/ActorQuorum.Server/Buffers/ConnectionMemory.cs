@@ -7,27 +7,30 @@ using Microsoft.AspNetCore.Http;
 namespace ActorQuorum.Server.Buffers;
 
 /// <summary>
-/// Supplies the buffers of one connection's streams, and charges them to the account. Kestrel keeps unread requests and unsent responses
-/// there, even after a call has ended, so only its memory pool sees them all.
+/// The memory pool that Kestrel uses for the streams of one connection, which charges every buffer to the shared
+/// <see cref="ConnectionAccount"/>. Accounting happens here because Kestrel keeps unread requests and unsent responses in these buffers,
+/// even after a call has ended.
 /// </summary>
-/// <param name="account">The account of all connections.</param>
-/// <param name="abort">Closes the connection, and gets the size of its buffers. It is called on the thread pool.</param>
+/// <param name="account">The budget that all connections share.</param>
+/// <param name="abort">
+/// Closes the connection when it is evicted. It receives the size of the connection's buffers, and runs on the thread pool.
+/// </param>
 internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> abort) : MemoryPool<byte>, IMemoryPoolFeature
 {
     public const int BlockBytes = 4 << 10;
 
-    /// <summary>Blocks are charged in steps of this many. The first step is part of the connection's own cost.</summary>
+    /// <summary>Blocks are charged in groups of this size. The first group is included in the connection's fixed cost.</summary>
     public const int StepBlocks = 4;
 
-    /// <summary>A block counts twice, because it can keep a whole stream in memory.</summary>
+    /// <summary>The charge per group. Each block counts double, because it can keep a whole stream object alive.</summary>
     private const int StepBytes = 2 * StepBlocks * BlockBytes;
 
     private const long Closed = -1;
 
-    /// <summary>A connection is fast if it has moved this much within a second.</summary>
+    /// <summary>A connection counts as fast if it has transferred this many blocks within a second.</summary>
     private const int FastBlocks = (4 << 20) / BlockBytes;
 
-    /// <summary>A connection that holds more gets small pieces, however fast it is.</summary>
+    /// <summary>A connection that buffers more than this gets only small blocks, however fast it is.</summary>
     private const int MaxFastBytes = 4 << 20;
 
     private static readonly TimeSpan s_pacePeriod = TimeSpan.FromSeconds(1);
@@ -39,7 +42,7 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
     private long _chargedBytes;
     private long _progressAt;
 
-    // Threads can race for these three, because they are only a hint.
+    // These three fields are not synchronized, because they only feed a heuristic.
     private long _periodStart;
     private int _periodBlocks;
     private long _fastAt;
@@ -48,7 +51,7 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
 
     public long ChargedBytes => Math.Max(0, Volatile.Read(ref _chargedBytes));
 
-    /// <summary>Whether the connection holds buffers, and has not given one back for a while.</summary>
+    /// <summary>Whether the connection holds buffers and has not returned any for the grace period.</summary>
     public bool IsStalled => ChargedBytes > 0 && account.Time.GetElapsedTime(Volatile.Read(ref _progressAt)) >= ClientWaits.Grace;
 
     /// <inheritdoc cref="ClientCall.IsFast"/>
@@ -58,7 +61,10 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
 
     MemoryPool<byte> IMemoryPoolFeature.MemoryPool => this;
 
-    /// <summary>Exempts buffers that a call has reserved elsewhere, until the result is disposed.</summary>
+    /// <summary>
+    /// Exempts buffers from this connection's charge until the result is disposed, because the call has already reserved them in another
+    /// budget.
+    /// </summary>
     /// <returns>Null if the connection belongs to the application's own Kestrel.</returns>
     public static IDisposable? Exempt(HttpContext call, long sizeBytes) =>
         call.Features.Get<IMemoryPoolFeature>() is ConnectionMemory memory ? new Exemption(memory, (int)(sizeBytes / BlockBytes)) : null;
@@ -82,7 +88,7 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
         _periodBlocks = 0;
     }
 
-    /// <summary>Closes the connection, and gives its memory to the others.</summary>
+    /// <summary>Closes the connection and returns its memory to the budget.</summary>
     public void Evict()
     {
         var chargedBytes = Release();
@@ -98,6 +104,9 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
         return chargedBytes;
     }
 
+    /// <summary>
+    /// Updates the number of rented blocks and adjusts the charge without a lock. Evicts this connection if the budget cannot cover it.
+    /// </summary>
     private void Count(int addedBlocks)
     {
         Interlocked.Add(ref _blocks, addedBlocks);
@@ -114,6 +123,7 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
             }
 
             var isUpdated = Interlocked.CompareExchange(ref _chargedBytes, needed, charged) == charged;
+            // Return the surplus after a successful decrease, or undo the reservation after an increase that lost the race.
             if (isUpdated == needed < charged) account.Budget.Return(Math.Abs(needed - charged));
         }
     }

@@ -3,14 +3,15 @@ using System.IO.Pipelines;
 namespace ActorQuorum.Server.Buffers;
 
 /// <summary>
-/// Sends the answer to a ping together with the next frame, if pings come in quick succession. gRPC's client for Go pings after each
-/// response to size its window, and a packet for each answer would double the server's writes.
+/// Wraps a connection's output pipe to delay HTTP/2 PING acknowledgements briefly, so that they are sent together with the next frame.
+/// grpc-go pings after each response to size its flow-control window, and a separate packet for each acknowledgement would double the
+/// server's socket writes.
 /// </summary>
-/// <param name="transport">A plain connection. Its pipe accepts writes during a flush, but the stream of TLS does not.</param>
+/// <param name="transport">A connection without TLS. Its pipe must accept writes during a flush, which a TLS stream does not.</param>
 /// <param name="time">Measures the delay.</param>
 internal sealed class PingBatching(IDuplexPipe transport, TimeProvider time) : PipeWriter, IDuplexPipe, IDisposable
 {
-    /// <summary>The longest wait for another frame. Pings that are further apart get their answers at once.</summary>
+    /// <summary>The longest wait for another frame. Pings that arrive further apart than this are acknowledged immediately.</summary>
     public static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(10);
 
     private const int FrameBytes = 17;
@@ -24,7 +25,9 @@ internal sealed class PingBatching(IDuplexPipe transport, TimeProvider time) : P
     private ITimer? _timer;
     private bool _isTimerRunning;
 
-    /// <summary>While this is set, only a holder of the gate may use the output.</summary>
+    /// <summary>
+    /// Whether an acknowledgement is being delayed. While it is, the timer may flush, so the output may be used only under the lock.
+    /// </summary>
     private volatile bool _isWaiting;
 
     public PipeReader Input { get; } = transport.Input;
@@ -83,7 +86,8 @@ internal sealed class PingBatching(IDuplexPipe transport, TimeProvider time) : P
         _answeredAt = time.GetTimestamp();
         if (!isFrequent) return false;
 
-        // The next flush never waits, also after the timer's. So Kestrel still notices a client that does not read.
+        // Never delay the following flush, even if the timer flushes first, so that Kestrel still gets backpressure from a client that does
+        // not read.
         _beginsWithAnswer = false;
         lock (_gate)
         {

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server;
 
+// An obsolete overload, kept so that applications built against earlier releases still work.
 public sealed partial class EtcdServer
 {
     [Obsolete("Use the overload that takes NodeOptions.", DiagnosticId = Obsoletion.Id)]

@@ -2,7 +2,10 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>The samples of the last hour. All times count from the creation of this object. Any thread can use it.</summary>
+/// <summary>
+/// A thread-safe buffer of the last hour of cluster metrics, which <see cref="HistoryRecorder"/> fills for the dashboard's charts. All
+/// times are relative to the creation of this object.
+/// </summary>
 internal sealed class ClusterHistory(TimeProvider time)
 {
     public const int MaxSamples = 360;
@@ -26,7 +29,7 @@ internal sealed class ClusterHistory(TimeProvider time)
         }
     }
 
-    /// <summary>Returns copies of the samples after a time, with their current ages, the oldest first.</summary>
+    /// <summary>Returns copies of the samples taken after <paramref name="atMs"/>, oldest first, each with its current age.</summary>
     public List<HistorySample> ReadAfter(long atMs)
     {
         lock (_gate)

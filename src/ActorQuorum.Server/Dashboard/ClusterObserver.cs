@@ -5,14 +5,17 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>Builds the cluster overview from successive polls of all members (<see cref="ClusterSurvey"/>).</summary>
+/// <summary>
+/// Builds the dashboard's cluster overview (health, members, elections and rates) from successive status polls of all members.
+/// <see cref="OverviewFeed"/> calls it once per second.
+/// </summary>
 internal sealed class ClusterObserver
 {
     private const double P99 = 0.99;
 
     private readonly Dictionary<MemberId, ObservedMember> _members = [];
 
-    /// <summary>Adds a survey, and returns the new overview.</summary>
+    /// <summary>Adds the result of a poll, and returns the updated overview.</summary>
     public ClusterOverview Observe(NodeStatus status, ClusterSurvey survey, TimeSpan now)
     {
         List<ObservedMember> members = [];

@@ -6,17 +6,22 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>Turns the difference between two successive surveys into one sample for the charts.</summary>
+/// <summary>
+/// Computes one sample for the dashboard's charts from the difference between two successive status polls of all members.
+/// <see cref="HistoryRecorder"/> uses it.
+/// </summary>
 internal sealed class ClusterSampler
 {
-    /// <summary>A longer time between two surveys means that the node was paused. The charts show a gap instead of an average.</summary>
+    /// <summary>
+    /// A longer interval between two polls means that the node was paused, so the charts show a gap instead of an average.
+    /// </summary>
     private static readonly TimeSpan s_maxPeriod = TimeSpan.FromSeconds(25);
 
     private Dictionary<MemberId, PeerSummary> _previous = [];
     private TimeSpan? _previousAt;
     private long _lastLedTerm;
 
-    /// <summary>Returns the sample for the time since the previous survey, or null if there is no recent one.</summary>
+    /// <summary>Returns the sample for the interval since the previous poll, or null if there was no recent poll.</summary>
     public HistorySample? Add(NodeStatus status, long keys, ClusterSurvey survey, TimeSpan now)
     {
         var current = survey.Members.Where(each => each.Summary is not null).ToDictionary(each => each.Member.Id, each => each.Summary!);
@@ -65,7 +70,7 @@ internal sealed class ClusterSampler
         return changes;
     }
 
-    /// <summary>The work of one member between two surveys.</summary>
+    /// <summary>The change in one member's counters between two polls.</summary>
     private sealed record Activity(double Seconds, long Requests, long[] Writes, long[] Flushes)
     {
         /// <summary>Returns null if the member has restarted, because that resets its counters.</summary>

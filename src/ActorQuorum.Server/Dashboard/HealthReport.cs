@@ -3,7 +3,10 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>Shows a node's list of problems on the web page, under a headline. It judges nothing itself.</summary>
+/// <summary>
+/// Turns the problems in a node's status into the dashboard's health banner: a severity, a headline and a list of notices. The node detects
+/// the problems, and this class only presents them.
+/// </summary>
 internal sealed class HealthReport
 {
     private readonly NodeStatus _status;

@@ -2,14 +2,17 @@ using ActorQuorum.Node;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>Surveys the members once per period, even while no page is open, so that a page can show the past hour.</summary>
+/// <summary>
+/// A background loop that polls the status of all members and adds a sample to the <see cref="ClusterHistory"/>. It runs even while no
+/// dashboard is open, so that the charts can always show the past hour.
+/// </summary>
 internal sealed class HistoryRecorder : IDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
 
     public HistoryRecorder(IQuorumNode node, IServedNode surveys, ClusterHistory history, TimeProvider time)
     {
-        // The server may be created during a request, whose context must not stay alive.
+        // Do not capture the execution context, because the server may be created during a request, whose context would then stay alive.
         var stopping = _stopping.Token;
         using (ExecutionContext.SuppressFlow()) _ = Task.Run(() => RunAsync(node, surveys, history, time, stopping));
     }

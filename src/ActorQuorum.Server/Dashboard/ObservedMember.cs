@@ -3,7 +3,10 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>A sliding window of one member's status reports, from which rates and latencies are calculated.</summary>
+/// <summary>
+/// A sliding window of one member's status reports, from which <see cref="ClusterObserver"/> calculates the rates and latencies on the
+/// dashboard.
+/// </summary>
 internal sealed class ObservedMember
 {
     /// <summary>How long a connected member may fail to respond before it is shown as silent. Allows one or two missed polls.</summary>
@@ -26,7 +29,7 @@ internal sealed class ObservedMember
     /// <summary>The highest feature level that the member supports, or null if it is not connected.</summary>
     public int? SupportedLevel { get; private set; }
 
-    /// <summary>The member's role, or why it does not answer.</summary>
+    /// <summary>The member's Raft role, or "silent" or "unreachable" if it is not responding.</summary>
     public string Role => Summary switch
     {
         null => _isConnected ? "silent" : "unreachable",

@@ -4,7 +4,10 @@ using ActorQuorum.Server.Dashboard.Wire;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>Produces one overview per second, shared by all readers. It is idle while there are no readers.</summary>
+/// <summary>
+/// Polls all members once per second and publishes the resulting cluster overview to every open dashboard stream, so that more viewers
+/// cause no more polls. It is idle while there are no readers.
+/// </summary>
 internal sealed class OverviewFeed(IQuorumNode node, IServedNode surveys, ClusterHistory history, bool isEmbedded, TimeProvider time)
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);

@@ -6,7 +6,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>Streams live cluster overviews to the web page. It is not part of etcd's API.</summary>
+/// <summary>
+/// The gRPC service that streams live cluster overviews, and optionally the chart history, to the web dashboard. It is not part of etcd's
+/// API.
+/// </summary>
 internal sealed class OverviewService : Overview.OverviewBase, IDisposable
 {
     private readonly CallAccess _access;

@@ -6,7 +6,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Dashboard;
 
-/// <summary>A file of the web page. The files are embedded, so the page needs no internet access and no build step.</summary>
+/// <summary>
+/// A static file of the web dashboard, served with an ETag and optional gzip compression. The files are embedded resources, so the
+/// dashboard needs no internet access and no build step.
+/// </summary>
 internal sealed class PageFile
 {
     private const string Folder = "Dashboard/Pages/";

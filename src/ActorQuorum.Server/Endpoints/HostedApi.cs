@@ -24,7 +24,10 @@ using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server.Endpoints;
 
-/// <summary>Serves a node's API from the host application's own Kestrel. It starts after the node and stops with the host.</summary>
+/// <summary>
+/// Implements <c>MapActorQuorum</c> and <c>MapActorQuorumDashboard</c>: it serves a node's <see cref="EtcdApi"/> from the host
+/// application's own Kestrel, instead of from a separate port. It starts after the node and stops with the host.
+/// </summary>
 internal sealed class HostedApi : IDisposable
 {
     private static readonly FileDescriptor[] s_services =
@@ -120,11 +123,12 @@ internal sealed class HostedApi : IDisposable
             context.Features.Set<IServiceProvidersFeature>(api);
             await api.HandleAsync(context);
 
-            // Kestrel sends the rest when the request ends. Middleware that wraps the body, such as UseHttpLogging, would drop it.
+            // Kestrel flushes buffered output when the request ends, but middleware that wraps the body, such as UseHttpLogging, would drop
+            // it.
             if (!context.WritesToKestrel()) await context.Response.BodyWriter.FlushAsync(CancellationToken.None);
 
-            // Yield before returning to the host's middleware, which may block.
-            // Blocking this thread would delay the other responses in the same batch (see AnswerBatches).
+            // Yield before returning to the host's middleware, which may block. This thread completes a batch of responses, so blocking it
+            // would delay the others.
             await Task.Yield();
         }
         finally
@@ -153,7 +157,9 @@ internal sealed class HostedApi : IDisposable
             + "Remove it from the node's settings and configure Kestrel, or use only AddActorQuorumServer.");
     }
 
-    /// <summary>For some commands, etcdctl 3.4 sends a URL instead of host:port.</summary>
+    /// <summary>
+    /// Makes Kestrel accept a URL in the <c>:authority</c> header, which etcdctl 3.4 sends instead of host:port for some commands.
+    /// </summary>
     private static void AcceptUrlsAsAuthority(IServiceProvider hostServices)
     {
         var kestrel = hostServices.GetRequiredService<IOptions<KestrelServerOptions>>().Value;

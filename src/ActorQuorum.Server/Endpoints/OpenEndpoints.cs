@@ -7,13 +7,16 @@ using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server.Endpoints;
 
-/// <summary>Finds out whether an application serves the API to other machines without authorization.</summary>
+/// <summary>
+/// Detects whether a host application exposes the etcd API to other machines without ASP.NET Core authorization, so that
+/// <see cref="HostedApi"/> can log a warning.
+/// </summary>
 internal static class OpenEndpoints
 {
     /// <summary>The metadata of the endpoints that can change keys.</summary>
     public static object Marker { get; } = new();
 
-    /// <summary>Returns the listening addresses beyond loopback, or none if all marked endpoints require authorization.</summary>
+    /// <summary>Returns the non-loopback listening addresses, or an empty list if all marked endpoints require authorization.</summary>
     /// <remarks><c>RequireHost</c> does not count, because the client chooses the <c>Host</c> header.</remarks>
     public static IReadOnlyList<string> FindAddresses(IServiceProvider services, IEnumerable<string> listening)
     {

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Serves a node's etcd API from a program that uses the .NET generic host.</summary>
+/// <summary>Extension methods that serve a node's etcd API from an application that uses the .NET generic host.</summary>
 public static class QuorumServerServiceCollectionExtensions
 {
     /// <summary>Serves etcd's API and the web page on the node's own port, as <c>aq run</c> does.</summary>

@@ -9,16 +9,19 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Microsoft.AspNetCore.Hosting;
 
-/// <summary>Gives a service a quorum of its own in a test.</summary>
+/// <summary>Extension methods for integration tests, which give an ASP.NET Core application a private in-memory cluster.</summary>
 public static class QuorumWebHostBuilderExtensions
 {
-    /// <summary>Replaces the configured cluster with one node in memory, for all features of the host.</summary>
+    /// <summary>Replaces the configured cluster with a single in-memory node, for every ActorQuorum feature that the host uses.</summary>
     /// <remarks>
-    /// Call it in <c>WebApplicationFactory.WithWebHostBuilder</c>. The host's client then reaches that node on a free loopback port. A
-    /// node from <c>AddActorQuorum</c> runs alone and in memory.
+    /// Call this in <c>WebApplicationFactory.WithWebHostBuilder</c>. The host's client then connects to that node on a free loopback port.
+    /// If the application embeds a node with <c>AddActorQuorum</c>, that node also runs alone and in memory.
     /// </remarks>
     /// <param name="builder">The builder of the test's host.</param>
-    /// <param name="node">A node that the test has filled or shares between hosts, and disposes. Null for a new one.</param>
+    /// <param name="node">
+    /// An existing node, for example one that the test has seeded with data or shares between hosts. The caller must dispose it. Pass null
+    /// to create a new node, which is required if the application embeds its own.
+    /// </param>
     /// <returns>The same builder.</returns>
     public static IWebHostBuilder UseInMemoryQuorum(this IWebHostBuilder builder, QuorumNode? node = null)
     {
@@ -29,7 +32,7 @@ public static class QuorumWebHostBuilderExtensions
         {
             endAnnouncement();
 
-            // The container disposes it last, because it creates it first.
+            // Register the server first, so that the container creates it first and disposes it last.
             services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(_ => served));
             services.RemoveAll<QuorumClient>().AddSingleton(_ => new QuorumClient(TestQuorum.CreateClient(served.Address)));
             if (services.FirstOrDefault(service => service.ServiceType == typeof(QuorumStart)) is not { } embedded) return;

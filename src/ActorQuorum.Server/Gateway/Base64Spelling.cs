@@ -4,12 +4,15 @@ using Google.Protobuf.Reflection;
 
 namespace ActorQuorum.Server.Gateway;
 
-/// <summary>Protobuf's JSON allows base64 in the URL alphabet and without padding, but its parser for .NET does not.</summary>
+/// <summary>
+/// Rewrites URL-safe and unpadded base64 in a JSON gateway request as standard base64, before <see cref="GatewayJson"/> parses it.
+/// Protobuf's JSON mapping allows both variants, but the .NET parser rejects them.
+/// </summary>
 internal static class Base64Spelling
 {
     private static readonly FieldNames s_names = new(FieldType.Bytes);
 
-    /// <summary>Returns the text with standard base64 in all fields of bytes. It is copied only if it changes.</summary>
+    /// <summary>Returns the JSON with standard base64 in every <c>bytes</c> field. The input is copied only if something changes.</summary>
     public static ReadOnlySpan<byte> Normalize(ReadOnlySpan<byte> json, MessageDescriptor type)
     {
         var names = s_names.Of(type);
@@ -22,6 +25,7 @@ internal static class Base64Spelling
                 if (!FieldNames.IsProperty(reader, names) || !reader.Read() || reader.TokenType != JsonTokenType.String) continue;
                 var text = reader.ValueSpan;
                 if (reader.ValueIsEscaped && new byte[text.Length] is var plain) text = plain.AsSpan(0, reader.CopyString(plain));
+                // Pad to a multiple of four. Skip values that are already standard or cannot be base64.
                 var padding = text.Contains((byte)'=') ? 0 : -text.Length & 3;
                 if ((padding == 0 && !text.ContainsAny("-_"u8)) || text.ContainsAnyExceptInRange((byte)'+', (byte)'z')) continue;
                 if (text.Contains((byte)'\\')) continue;
@@ -37,7 +41,7 @@ internal static class Base64Spelling
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // The parser finds the same fault.
+            // The JSON is malformed, which the protobuf parser will report.
         }
 
         if (output is null) return json;

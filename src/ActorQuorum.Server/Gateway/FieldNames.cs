@@ -4,11 +4,15 @@ using Google.Protobuf.Reflection;
 
 namespace ActorQuorum.Server.Gateway;
 
-/// <summary>Finds the names under which fields of some types appear in a message's JSON, at any depth.</summary>
+/// <summary>
+/// Finds and caches the JSON property names of all fields of the given protobuf types in a message, including nested messages. The JSON
+/// gateway uses them to fix up base64 values and large integers before parsing.
+/// </summary>
 internal sealed class FieldNames(params FieldType[] types)
 {
     private readonly ConcurrentDictionary<MessageDescriptor, string[]> _names = new();
 
+    /// <summary>Whether the reader is positioned on a property with one of these names.</summary>
     public static bool IsProperty(in Utf8JsonReader reader, string[] names)
     {
         foreach (var name in reader.TokenType == JsonTokenType.PropertyName ? names : [])

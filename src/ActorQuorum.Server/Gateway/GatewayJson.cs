@@ -9,7 +9,8 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Gateway;
 
 /// <summary>
-/// Converts messages to and from JSON in etcd's form: names as in the schema, 64-bit numbers as strings, and no default values.
+/// Converts protobuf messages to and from JSON for the <see cref="JsonGateway"/>, in etcd's format: field names as in the schema, 64-bit
+/// numbers as strings, and default values omitted.
 /// </summary>
 internal static class GatewayJson
 {
@@ -19,7 +20,7 @@ internal static class GatewayJson
     private static readonly UTF8Encoding s_utf8 = new(encoderShouldEmitUTF8Identifier: false);
 
     /// <summary>Parses a message. Empty input is treated as an empty message.</summary>
-    /// <exception cref="RpcException">The text is not a message of this type, or the budget has no room to parse it.</exception>
+    /// <exception cref="RpcException">The text is not a message of this type, or the memory budget cannot cover parsing it.</exception>
     public static IMessage Read(ReadOnlySpan<byte> json, MessageDescriptor type, MemoryBudget budget)
     {
         json = Base64Spelling.Normalize(json, type);

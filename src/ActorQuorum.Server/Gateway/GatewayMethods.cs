@@ -14,15 +14,19 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Gateway;
 
-/// <summary>Calls a service method within this process. A unary method reads one request and writes one answer.</summary>
+/// <summary>Invokes a gRPC service method in-process. A unary method reads one request and writes one response.</summary>
 internal delegate Task GatewayCall(IAsyncStreamReader<IMessage> requests, IServerStreamWriter<IMessage> answers, ClientCall context);
 
+/// <summary>A service method that the JSON gateway can invoke, with its schema and its metrics.</summary>
 internal sealed record GatewayMethod(MethodDescriptor Descriptor, GatewayCall CallAsync, MethodTally Tally)
 {
     public bool IsStream => Descriptor.IsClientStreaming || Descriptor.IsServerStreaming;
 }
 
-/// <summary>Binds the methods of all services for the JSON gateway. Calls pass through the same handler as gRPC calls.</summary>
+/// <summary>
+/// The table of service methods that the <see cref="JsonGateway"/> can invoke. It adapts each typed gRPC handler to a
+/// <see cref="GatewayCall"/>, so that JSON calls pass through the same <see cref="CallHandler"/> as gRPC calls.
+/// </summary>
 internal sealed class GatewayMethods(CallHandler calls) : ServiceBinderBase
 {
     private static readonly Dictionary<string, MethodDescriptor> s_descriptors =

@@ -10,7 +10,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Gateway;
 
-/// <summary>Reads a request stream from an HTTP body, returning each JSON document as soon as it is complete.</summary>
+/// <summary>
+/// Reads the requests of a streaming JSON gateway call, such as a watch, from the HTTP body. It parses each JSON document as soon as it is
+/// complete, and charges the buffered bytes to the memory budget.
+/// </summary>
 internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor type, int limitBytes, MemoryBudget budget)
     : IAsyncStreamReader<IMessage>, IDisposable
 {

@@ -14,7 +14,8 @@ using Microsoft.AspNetCore.WebUtilities;
 namespace ActorQuorum.Server.Gateway;
 
 /// <summary>
-/// Writes a response stream as etcd 3.5 does: one <c>{"result":…}</c> line per message, and <c>{"error":…}</c> for an error.
+/// Writes the responses of a streaming JSON gateway call as etcd 3.5 does: one <c>{"result":…}</c> line per message, and <c>{"error":…}</c>
+/// for an error.
 /// </summary>
 internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGuard clients, MemoryBudget budget, MethodTally tally)
     : IServerStreamWriter<IMessage>
@@ -33,7 +34,8 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
         GatewayJson.Write(message, line);
         line.Write("}\n"u8);
 
-        // The number of backups is limited, and one must not fail because others have used the memory.
+        // Small lines are not charged to the memory budget. Neither are backups, which are limited in number and must not fail because
+        // other clients have used the memory.
         var isCharged = line.Capacity > MaxFreeLineBytes && message is not SnapshotResponse;
         if (isCharged && !budget.TryTakeRequest(line.Capacity)) throw ErrorTable.TooManyRequests.ToException();
         using var memory = isCharged ? new MemoryReservation(budget, line.Capacity) : null;

@@ -11,7 +11,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 
 namespace ActorQuorum.Server.Gateway;
 
-/// <summary>etcd's JSON gateway. Each path maps to a gRPC method. The body contains one request, or several for a stream.</summary>
+/// <summary>
+/// Serves etcd's API as JSON over HTTP, like etcd's grpc-gateway. It maps the path of a POST request to a gRPC method, parses the body (one
+/// request, or several for a stream), invokes the service in-process, and writes the response as JSON.
+/// </summary>
 internal sealed class JsonGateway(
     GatewayMethods methods, NodeServices node, int messageLimitBytes, MemoryBudget budget, ServerInstruments instruments, TimeProvider time)
 {
@@ -24,7 +27,7 @@ internal sealed class JsonGateway(
 
     private const int LargeBodyBytes = 128 << 10;
 
-    // One for each 256 MiB of the heap.
+    // Limits how many large bodies are parsed concurrently, to one per 256 MiB of heap.
     private static readonly SemaphoreSlim s_largeParsers = new((int)Math.Clamp(HeapAccount.Process.TotalBytes >> 28, 1, 64));
 
     /// <summary>Whether a path has a gateway prefix, even if no route matches it.</summary>
@@ -105,7 +108,10 @@ internal sealed class JsonGateway(
         return code;
     }
 
-    /// <summary>Writes a message, followed by further fields that are still encoded.</summary>
+    /// <summary>
+    /// Writes a large response piece by piece, by transcoding <paramref name="head"/> and then the remaining protobuf-encoded fields to
+    /// JSON.
+    /// </summary>
     private async Task WriteLongAsync(HttpContext context, IMessage head, ReadOnlyMemory<byte> rest)
     {
         var (json, body, offset) = (new JsonTranscoder(head.Descriptor), context.Response.BodyWriter, 0);
@@ -127,7 +133,7 @@ internal sealed class JsonGateway(
         {
             exchange.Current = await ReadAsync(context, body, method, call.CancellationToken);
 
-            // On a busy machine, the timer can be late.
+            // Check the deadline explicitly, because the cancellation timer can fire late on a busy machine.
             if (DateTime.UtcNow >= call.Deadline) throw ErrorTable.JsonDeadlineExceeded.ToException();
             await method.CallAsync(exchange, exchange, call);
             return (StatusCode.OK, ToReply(exchange.Answer!));
@@ -148,14 +154,14 @@ internal sealed class JsonGateway(
         }
         finally
         {
-            // The request's memory is returned now, although the client may take long to read the answer.
+            // Drop the request, because its memory reservation ends here, while the client may take long to read the response.
             exchange.Current = null!;
         }
     }
 
     private async Task<StatusCode> StreamAsync(HttpContext context, GatewayMethod method, ClientCall call)
     {
-        // A client can leave a stream open without sending anything.
+        // Disable Kestrel's minimum data rate, because a client may leave a stream open without sending anything.
         if (context.Features.Get<IHttpMinRequestBodyDataRateFeature>() is { } rate)
         {
             rate.MinDataRate = null;
@@ -232,6 +238,7 @@ internal sealed class JsonGateway(
         return status.StatusCode;
     }
 
+    /// <summary>Presents a unary call as a stream of one request and one response.</summary>
     private sealed class SingleExchange(ClientCall call, MethodTally tally)
         : IAsyncStreamReader<IMessage>, IServerStreamWriter<IMessage>
     {
@@ -239,7 +246,7 @@ internal sealed class JsonGateway(
 
         public IMessage? Answer { get; private set; }
 
-        /// <summary>The fields of a large answer, which follow those of <see cref="Answer"/>.</summary>
+        /// <summary>The protobuf-encoded remainder of a large response, whose fields follow those of <see cref="Answer"/>.</summary>
         public ReadOnlyMemory<byte> Rest { get; private set; }
 
         public IMessage Current { get; set; } = null!;

@@ -2,16 +2,21 @@ using System.Buffers;
 
 namespace ActorQuorum.Server.Gateway;
 
-/// <summary>Estimates the memory that protobuf's JSON parser holds while it runs, apart from the message that it builds.</summary>
+/// <summary>
+/// Estimates the working memory that protobuf's JSON parser needs for a request, excluding the resulting message, so that
+/// <see cref="GatewayJson"/> can reserve it before parsing.
+/// </summary>
 internal static class JsonParserMemory
 {
     /// <summary>The parser reads the whole text as UTF-16.</summary>
     private const int BytesPerCharacter = 2;
 
-    /// <summary>The current token is also in a string builder, in a string, and decoded.</summary>
+    /// <summary>The parser holds the current token three times: in a string builder, as a string, and decoded.</summary>
     private const int BytesPerTokenCharacter = 6;
 
-    /// <summary>Open lists and objects are on a stack that doubles. An unknown field can nest them without a limit.</summary>
+    /// <summary>
+    /// The parser tracks open arrays and objects on a stack that grows by doubling, and an unknown field can nest them without limit.
+    /// </summary>
     private const int BytesPerLevel = 12;
 
     private static readonly SearchValues<byte> s_separators = SearchValues.Create("\"[]{},: \t\r\n"u8);

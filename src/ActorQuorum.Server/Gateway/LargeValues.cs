@@ -8,8 +8,9 @@ using Google.Protobuf.Reflection;
 namespace ActorQuorum.Server.Gateway;
 
 /// <summary>
-/// Decodes the large values of a JSON request directly, and puts markers in their place. protobuf's parser would make three copies of
-/// each as UTF-16, which is eight times its size.
+/// Saves memory when <see cref="GatewayJson"/> parses a request with large values. Protobuf's JSON parser would make three UTF-16 copies of
+/// each base64 value, eight times its decoded size. So this class decodes large values directly, replaces them with short placeholders, and
+/// puts them back after parsing.
 /// </summary>
 internal sealed class LargeValues
 {
@@ -17,7 +18,9 @@ internal sealed class LargeValues
 
     private readonly Dictionary<ByteString, ByteString> _values = [];
 
-    /// <summary>Returns the text with markers. An invalid value stays, so that the parser reports it.</summary>
+    /// <summary>
+    /// Returns the JSON with placeholders instead of large values. Invalid base64 is left in place, so that the parser reports it.
+    /// </summary>
     public ReadOnlySpan<byte> Extract(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json);
@@ -38,7 +41,7 @@ internal sealed class LargeValues
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // The parser finds the same fault.
+            // The JSON is malformed, which the protobuf parser will report.
         }
 
         if (copied == 0) return json;
@@ -46,7 +49,7 @@ internal sealed class LargeValues
         return rest.WrittenSpan;
     }
 
-    /// <summary>Replaces the markers in the parsed message.</summary>
+    /// <summary>Replaces the placeholders in the parsed message with the decoded values.</summary>
     public void Restore(IMessage message)
     {
         if (_values.Count == 0) return;

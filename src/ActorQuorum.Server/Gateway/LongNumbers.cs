@@ -4,14 +4,20 @@ using Google.Protobuf.Reflection;
 
 namespace ActorQuorum.Server.Gateway;
 
-/// <summary>Protobuf's parser reads a JSON number as a double, which would round an id. It reads a string exactly.</summary>
+/// <summary>
+/// Puts quotes around large 64-bit integers in a JSON gateway request before it is parsed. Protobuf's parser reads a JSON number as a
+/// double, which would round a lease or member ID, but it reads a quoted number exactly.
+/// </summary>
 internal static class LongNumbers
 {
     private const int MaxExactDigits = 15;
 
     private static readonly FieldNames s_names = new(FieldType.Int64, FieldType.UInt64);
 
-    /// <summary>Returns the text with quotes around the long integers of 64-bit fields. It is copied only if it changes.</summary>
+    /// <summary>
+    /// Returns the JSON with quotes around integers of more than 15 characters in 64-bit fields. The input is copied only if something
+    /// changes.
+    /// </summary>
     public static ReadOnlySpan<byte> Quote(ReadOnlySpan<byte> json, MessageDescriptor type)
     {
         var names = s_names.Of(type);
@@ -36,7 +42,7 @@ internal static class LongNumbers
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // The parser finds the same fault.
+            // The JSON is malformed, which the protobuf parser will report.
         }
 
         if (output is null) return json;

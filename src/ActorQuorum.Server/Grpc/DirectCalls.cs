@@ -15,10 +15,13 @@ using Microsoft.AspNetCore.Http.Features;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>
-/// Serves the ordinary calls of the KV service without Grpc.AspNetCore. A call is ordinary if its message is small and arrives in one
-/// piece, and if the node has started and has memory for it. Any other call goes to <paramref name="general"/> with its body unread.
+/// A fast path for unary calls of the KV service, which reads and writes gRPC frames itself to avoid the overhead of Grpc.AspNetCore.
 /// Clients and metrics must not be able to tell the two paths apart.
 /// </summary>
+/// <remarks>
+/// A call is eligible if its message is small, uncompressed and arrives in one read, and if the node is serving normally and has memory for
+/// it. Any other call is passed to <paramref name="general"/> with its body unread.
+/// </remarks>
 internal sealed class DirectCalls(
     NodeServices node, GrpcMiddleware general, CallDrain drain, AdminAddress? admin, MemoryBudget budget, ServerInstruments instruments)
 {
@@ -55,7 +58,7 @@ internal sealed class DirectCalls(
             call.Begin(route.Method.FullName, DateTime.MaxValue, cancellationToken);
             if (!isComplete) ExpectEnd(body, await body.ReadAsync(cancellationToken));
 
-            // On a busy machine, the timer can be late.
+            // Check the deadline explicitly, because the cancellation timer can fire late on a busy machine.
             if (deadline is not null) GetTimeLeft(timeout, startedAt);
             route.Tally.RecordReceived(RequestBuffer.GetMessage(message).Length);
 
@@ -63,21 +66,21 @@ internal sealed class DirectCalls(
             var request = node.Keys.Prepare(route.StoreKind!.Value, message, call);
             var sending = node.Keys.SendAsync(request, cancellationToken);
 
-            // The node does not interrupt a query that is running.
+            // The node does not cancel a running query, so enforce a read's deadline here.
             var result = await (deadline is null || request.Read is null ? sending : new(sending.AsTask().WaitAsync(cancellationToken)));
 
-            // The answer to most writes is only a header.
+            // The response to most writes consists only of a header.
             var isBare = result is { IsSuccess: true, Payload.IsEmpty: true };
             var answer = isBare ? s_bare : await node.Keys.AnswerAsync(request, result, call, cancellationToken);
             call.Trace.OnAnswered();
 
-            // Kestrel would buffer and copy what is written before the start.
+            // Start the response first, because Kestrel buffers and copies whatever is written before that.
             context.Response.ContentType = GrpcMiddleware.ContentType;
             await context.Response.StartAsync(CancellationToken.None);
             route.Tally.RecordSent(Write(isBare ? node.Keys.CreateHeader(result) : answer.Header, answer, context));
             var rest = answer.Payload[answer.WrittenBytes..];
 
-            // The result of a write can be kept for a retry.
+            // Only a read's buffer returns to the pool, because the result of a write may be retained for deduplicating retries.
             if (!rest.IsEmpty && await node.Clients.WriteAsync(call, rest) && request.Read is not null) AnswerBuffer.Return(answer.Payload);
             code = StatusCode.OK;
         }
@@ -113,7 +116,9 @@ internal sealed class DirectCalls(
         if (!isEmpty) throw RequestLimits.TrailingData.ToException();
     }
 
-    /// <summary>Writes the message, or the start of a long one, and sets the status. Returns the size of the whole message.</summary>
+    /// <summary>
+    /// Writes the response message, or only the start of a large one, and sets the OK status. Returns the size of the whole message.
+    /// </summary>
     private static int Write(in AnswerHeader header, StoreAnswer answer, HttpContext context)
     {
         var (writer, headerBytes) = (context.Response.BodyWriter, header.FieldSize);
@@ -127,7 +132,10 @@ internal sealed class DirectCalls(
         return headerBytes + answer.Payload.Length;
     }
 
-    /// <summary>A host that traces its requests has an activity, to which Grpc.AspNetCore adds its tags.</summary>
+    /// <summary>
+    /// Whether the headers and the node's state allow the fast path. Traced requests are excluded, because Grpc.AspNetCore adds tags to
+    /// their activity.
+    /// </summary>
     public bool IsOrdinary(HttpCall call, out TimeSpan timeout)
     {
         timeout = default;
@@ -138,7 +146,10 @@ internal sealed class DirectCalls(
             && !node.Access.Cluster.ShouldReject(call) && admin?.IsUsedBy(call.Http.Connection) != true;
     }
 
-    /// <summary>Consumes the bytes if they are exactly one small, uncompressed message, for which the budget has room.</summary>
+    /// <summary>
+    /// Consumes and returns the message if the bytes are exactly one small, uncompressed message and its memory can be reserved. Otherwise
+    /// returns null.
+    /// </summary>
     private byte[]? TryTake(PipeReader body, in ReadResult read, ref int takenBytes, out bool isComplete)
     {
         isComplete = read.IsCompleted;

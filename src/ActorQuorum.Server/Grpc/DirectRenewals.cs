@@ -14,15 +14,19 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>
-/// Answers the first keep-alive of a stream without Grpc.AspNetCore, because many clients open a stream for each one. Everything else goes
-/// to <paramref name="general"/>: later keep-alives, and a first one that is unusual, fails or is slow. Repeating it there is harmless.
+/// A fast path that serves the first request of a LeaseKeepAlive stream without Grpc.AspNetCore, because many clients open a new stream for
+/// every renewal. Later requests go to <paramref name="general"/>, as does a first request that is unusual, fails or is slow, which is safe
+/// because renewals are idempotent.
 /// </summary>
 internal sealed class DirectRenewals(
     NodeServices node, DirectCalls direct, GrpcMiddleware general, CallDrain drain, ServerInstruments instruments)
 {
     private const int PrefixBytes = RequestLimits.FrameHeaderBytes;
 
-    /// <summary>How long the client gets for its request, and for ending the stream. A second keep-alive can wait this long.</summary>
+    /// <summary>
+    /// How long to wait for the client's first request, and later for it to close the stream. A second keep-alive can be delayed by this
+    /// much.
+    /// </summary>
     private static readonly TimeSpan s_clientTime = TimeSpan.FromMilliseconds(20);
 
     private static readonly TimeSpan s_renewalTime = TimeSpan.FromSeconds(1);
@@ -42,14 +46,17 @@ internal sealed class DirectRenewals(
     private static IHeaderDictionary GetTrailers(HttpContext context) =>
         context.Features.GetRequiredFeature<IHttpResponseTrailersFeature>().Trailers;
 
-    /// <summary>Grpc.AspNetCore does the same for a stream, but it cannot do so after the first read.</summary>
+    /// <summary>
+    /// Disables Kestrel's body size and data rate limits. Grpc.AspNetCore does this for streams too, but cannot once the body has been read
+    /// from.
+    /// </summary>
     private static void LiftBodyLimits(IFeatureCollection features)
     {
         features.Get<IHttpMinRequestBodyDataRateFeature>()?.MinDataRate = null;
         if (features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } size) size.MaxRequestBodySize = null;
     }
 
-    /// <summary>Returns null unless the bytes are exactly one short message. It consumes none.</summary>
+    /// <summary>Returns the requested lease ID without consuming any bytes, or null unless they are exactly one short message.</summary>
     private static long? PeekLease(PipeReader body, ReadOnlySequence<byte> bytes)
     {
         try
@@ -75,7 +82,7 @@ internal sealed class DirectRenewals(
         return sizeBytes;
     }
 
-    /// <summary>Returns null if the call has not ended.</summary>
+    /// <summary>Returns the call's final status, or null if the standard path must take over.</summary>
     private async ValueTask<StatusCode?> TryServeAsync(HttpCall call, GrpcRoute route)
     {
         using var memory = node.Streams.TryOpen(call);
@@ -111,7 +118,8 @@ internal sealed class DirectRenewals(
             if (!await node.Clients.WriteAsync(call, rest: default)) return StatusCode.Cancelled;
             if (hasMore) return null;
 
-            // etcd's client now resets the stream. A read would end with an exception, which costs more than the keep-alive.
+            // etcd's client resets the stream next. Wait for that without reading, because a read would throw an exception, which costs
+            // more than the keep-alive.
             patience.CancelAfter(s_clientTime);
             await Task.Delay(Timeout.Infinite, patience.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return call.Aborted.IsCancellationRequested ? StatusCode.Cancelled : null;
@@ -131,7 +139,10 @@ internal sealed class DirectRenewals(
             ? ContinueAfterAnswerAsync(context, route, startedAt)
             : general.ContinueAsync(context, route, startedAt));
 
-    /// <summary>The general path sets headers again, so it gets spare ones. A refusal in them becomes the trailers.</summary>
+    /// <summary>
+    /// Hands a stream whose response has started to the standard path. That path sets the headers again, so it gets a scratch collection,
+    /// and any error status in it is copied to the trailers.
+    /// </summary>
     private async Task ContinueAfterAnswerAsync(HttpContext context, GrpcRoute route, long startedAt)
     {
         var response = context.Features.GetRequiredFeature<IHttpResponseFeature>();

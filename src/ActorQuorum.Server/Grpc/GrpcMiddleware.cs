@@ -11,7 +11,10 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace ActorQuorum.Server.Grpc;
 
-/// <summary>Middleware in front of the gRPC services that enforces limits and records metrics.</summary>
+/// <summary>
+/// Admission control in front of Grpc.AspNetCore, for every gRPC call that does not take a fast path. It enforces the require-leader
+/// header, the size and memory limits and the deadline, waits for a starting node, invokes the service, and records the call's metrics.
+/// </summary>
 internal sealed class GrpcMiddleware(
     NodeServices node, RequestLimits limits, MemoryBudget budget, ServerInstruments instruments, TimeProvider time)
 {
@@ -48,7 +51,7 @@ internal sealed class GrpcMiddleware(
         return ContinueAsync(context, route, Stopwatch.GetTimestamp());
     }
 
-    /// <summary>Handles a call whose start is already counted.</summary>
+    /// <summary>Handles a call whose start has already been recorded in the metrics, such as one that a fast path has declined.</summary>
     public async Task ContinueAsync(HttpContext context, GrpcRoute route, long startedAt)
     {
         var call = HttpCall.Of(context);
@@ -103,10 +106,11 @@ internal sealed class GrpcMiddleware(
                 await route.HandleAsync(context);
             }
 
-            // The handler gives each error a status. So an unknown one before the handler means that the request could not be parsed.
+            // CallHandler gives every error a specific status, so UNKNOWN before the handler has started means that the request could not
+            // be parsed.
             if (!call.HasBegun && !context.Response.HasStarted && context.Response.Headers[StatusHeader] == Unknown)
             {
-                // A reset also fails the parser. In that case, this read throws.
+                // Parsing also fails if the client resets the stream, in which case this read throws.
                 var body = context.Request.BodyReader;
                 if (body.TryRead(out var read)) body.AdvanceTo(read.Buffer.Start);
                 Refuse(context.Response, ErrorTable.InvalidMessage);

@@ -22,7 +22,8 @@ internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync, Me
 }
 
 /// <summary>
-/// Finds gRPC methods by path. All paths are literals, so a dictionary is enough, and it costs less than the routing middleware.
+/// The routing table in which <see cref="EtcdApi"/> looks up gRPC methods by request path. All paths are literals, so a dictionary suffices
+/// and is cheaper than ASP.NET Core's routing middleware.
 /// </summary>
 internal sealed class GrpcRoutes
 {

@@ -5,10 +5,13 @@ using Grpc.Net.Compression;
 
 namespace ActorQuorum.Server.Grpc;
 
-/// <summary>Unpacks a request, and stops at the size limit for a message. Answers are never compressed.</summary>
+/// <summary>
+/// The gzip provider for gRPC requests. It stops decompressing at the message size limit, as a defense against decompression bombs.
+/// Responses are never compressed.
+/// </summary>
 /// <remarks>
-/// <see cref="GZipStream"/> takes a stream that is cut short for a complete one. So a second gzip member follows the request. Its text
-/// comes out only if the request has ended with its checksum.
+/// <see cref="GZipStream"/> treats truncated input as complete. To detect truncation, a second gzip member with a known sentinel text is
+/// appended, which appears in the output only if the request ended with its checksum.
 /// </remarks>
 internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
 {
@@ -16,7 +19,7 @@ internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
 
     private const int PieceBytes = 4096;
 
-    /// <summary>It repeats itself, so that its packed form does not contain it.</summary>
+    /// <summary>The sentinel text. It is repetitive, so that its compressed form does not contain it literally.</summary>
     private static readonly byte[] s_end = [.. "end end end end end end end end end end end end "u8];
 
     private static readonly byte[] s_packedEnd = Pack(s_end);
@@ -28,7 +31,7 @@ internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
 
     public Stream CreateCompressionStream(Stream stream, CompressionLevel? compressionLevel) => throw new NotSupportedException();
 
-    /// <exception cref="RpcException">The message is too large, incomplete or damaged.</exception>
+    /// <exception cref="RpcException">The message is too large, incomplete or corrupt.</exception>
     public Stream CreateDecompressionStream(Stream stream)
     {
         var packed = new MemoryStream();
@@ -42,8 +45,8 @@ internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
         return message;
     }
 
-    /// <summary>Returns about the size of a message when it is unpacked, without keeping the result.</summary>
-    /// <exception cref="RpcException">The message is too large or damaged.</exception>
+    /// <summary>Returns the approximate decompressed size of a message, without keeping the output.</summary>
+    /// <exception cref="RpcException">The message is too large or corrupt.</exception>
     public int Measure(ReadOnlySequence<byte> message)
     {
         var packed = new MemoryStream((int)message.Length + s_packedEnd.Length);
@@ -58,7 +61,7 @@ internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
         return packed.ToArray();
     }
 
-    /// <summary>Returns the size of the message together with the text of the second member.</summary>
+    /// <summary>Appends the sentinel, decompresses, and returns the size of the output including the sentinel.</summary>
     private int Unpack(MemoryStream packed, Stream output)
     {
         packed.Write(s_packedEnd);

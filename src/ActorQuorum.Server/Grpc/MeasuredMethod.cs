@@ -4,7 +4,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Grpc;
 
-/// <summary>Wraps the marshallers of a method, so that they count the bytes of its messages.</summary>
+/// <summary>
+/// Wraps the marshallers of a gRPC method, so that message sizes are recorded in the method's metrics and requests are parsed by
+/// <see cref="RequestParser{TRequest}"/>.
+/// </summary>
 internal static class MeasuredMethod
 {
     // Serializing is synchronous, so one instance for each thread is enough.

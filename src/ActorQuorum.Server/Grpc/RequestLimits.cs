@@ -11,8 +11,9 @@ using Microsoft.AspNetCore.Http;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>
-/// Checks the size of a unary call's message before memory is used for it. gRPC buffers a message until it is complete, so many connections
-/// could otherwise use a lot of memory.
+/// Admission control for the message of a unary gRPC call. It reads the length from the frame header, checks the size limit and reserves
+/// the memory before the message is received. gRPC buffers a message until it is complete, so many connections could otherwise exhaust the
+/// heap.
 /// </summary>
 internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, TimeProvider time)
 {
@@ -60,7 +61,9 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         }
     }
 
-    /// <summary>Like <see cref="AdmitAsync"/>, for the further memory that an admitted message takes when it is unpacked.</summary>
+    /// <summary>
+    /// Like <see cref="AdmitAsync"/>, but reserves the additional memory that an admitted gzip message needs when it is decompressed.
+    /// </summary>
     public async ValueTask<(int TakenBytes, Status Refusal)> AdmitUnpackedAsync(PipeReader body, CancellationToken cancellationToken)
     {
         var read = await body.ReadAsync(cancellationToken);

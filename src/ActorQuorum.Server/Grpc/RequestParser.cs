@@ -9,22 +9,28 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>
-/// Parses the requests of a gRPC method, so that a message takes little more memory than its bytes. The generated parsers keep each unknown
-/// field in objects of 40 times its size, and each item of a list in an object of up to 16 times its size.
+/// Parses the requests of a gRPC method with bounded memory, by discarding unknown fields and limiting the number of fields. With the
+/// generated parsers alone, an unknown field takes 40 times its encoded size, and a list item up to 16 times.
 /// </summary>
 internal sealed class RequestParser<TRequest>(Marshaller<TRequest> marshaller)
 {
-    /// <summary>The fields of such a message take about as much memory as its call.</summary>
+    /// <summary>
+    /// Messages up to this size need no limits, because even fully expanded they take only about as much memory as the call itself.
+    /// </summary>
     private const int SmallBytes = 256;
 
-    /// <summary>The limit for a request with a list. A member's addresses and a batch of calls are such lists.</summary>
+    /// <summary>
+    /// The maximum number of fields in a request that has a repeated field, such as a member's addresses or a batch of calls.
+    /// </summary>
     private const int MaxListFields = 1024;
 
-    /// <summary>The KV service takes raw bytes, and the Watch service has a parser with its own limits.</summary>
+    /// <summary>
+    /// Whether this class applies its limits. The KV service receives raw bytes, and the Watch service has a parser with its own limits.
+    /// </summary>
     private static readonly bool s_isGenerated =
         typeof(IMessage).IsAssignableFrom(typeof(TRequest)) && typeof(TRequest) != typeof(WatchRequest);
 
-    /// <summary>It is found with the first large request, because loading the descriptors would delay the start.</summary>
+    /// <summary>The request's descriptor, resolved lazily because loading descriptors would delay startup.</summary>
     private MessageDescriptor Type => field ??= ((IMessage)marshaller.ContextualDeserializer(new EmptyPayload())!).Descriptor;
 
     private MessageParser Parser => field ??= Type.Parser.WithDiscardUnknownFields(true);

@@ -8,7 +8,10 @@ using Microsoft.AspNetCore.Routing;
 
 namespace ActorQuorum.Server.Grpc;
 
-/// <summary>Registers a service's methods with gRPC, and passes their calls to the handler.</summary>
+/// <summary>
+/// Registers a service's methods with Grpc.AspNetCore in place of its default provider, so that every call is measured and passes through
+/// the <see cref="CallHandler"/>, which checks access and maps errors.
+/// </summary>
 internal sealed class ServiceMethods<TService>(TService service, Action<ServiceBinderBase, TService> bind, CallHandler calls)
     : IServiceMethodProvider<TService>
     where TService : class

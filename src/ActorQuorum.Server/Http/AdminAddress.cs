@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// The second address of a server (<c>server.admin-address</c>). It serves administrative calls and metrics, which the client address then
-/// refuses.
+/// Recognizes connections to the server's optional admin address (<c>server.admin-address</c>). When it is configured, administrative calls
+/// and metrics are served only there, and are rejected at the client address.
 /// </summary>
 internal sealed class AdminAddress(ListenOptions listenOptions)
 {

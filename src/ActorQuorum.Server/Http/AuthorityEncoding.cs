@@ -3,8 +3,9 @@ using System.Text;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// Reduces the HTTP/2 <c>:authority</c> header to one host, because Kestrel rejects anything else. For some commands, etcdctl 3.4 sends
-/// a URL. For a target such as <c>ipv4:A,B</c>, gRPC's C library sends the whole list, which may be percent-encoded.
+/// A header decoder for Kestrel that reduces the HTTP/2 <c>:authority</c> header to a single host:port, because Kestrel rejects anything
+/// else. etcdctl 3.4 sends a URL for some commands, and gRPC's C library sends the whole list for a target such as <c>ipv4:A,B</c>,
+/// sometimes percent-encoded.
 /// </summary>
 internal sealed class AuthorityEncoding : Encoding
 {
@@ -20,7 +21,7 @@ internal sealed class AuthorityEncoding : Encoding
     public override int GetChars(byte[] bytes, int byteIndex, int byteCount, char[] chars, int charIndex) =>
         Latin1.GetChars(GetFirstHost(bytes.AsSpan(byteIndex, byteCount)), chars.AsSpan(charIndex));
 
-    // Kestrel decodes through these two. The base class would copy the bytes and the characters to new arrays for each request.
+    // Kestrel calls these two pointer overloads, whose base implementations would allocate arrays for every request.
     public override unsafe int GetCharCount(byte* bytes, int count) => GetFirstHost(new(bytes, count)).Length;
 
     public override unsafe int GetChars(byte* bytes, int byteCount, char* chars, int charCount) =>

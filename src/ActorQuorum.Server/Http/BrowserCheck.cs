@@ -6,8 +6,9 @@ using Microsoft.AspNetCore.Http;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// Rejects cross-site requests from browsers. The <c>Origin</c> header reveals ordinary cross-site requests. The <c>Host</c> header
-/// reveals DNS rebinding, in which another site's name resolves to this node.
+/// Rejects cross-site requests, so that a malicious web page cannot use a visitor's browser to reach the API. The <c>Origin</c> header
+/// reveals ordinary cross-site requests, and the <c>Host</c> header reveals DNS rebinding, in which another site's name resolves to this
+/// node.
 /// </summary>
 internal sealed class BrowserCheck(IQuorumNode node, ServerOptions server)
 {
@@ -21,7 +22,7 @@ internal sealed class BrowserCheck(IQuorumNode node, ServerOptions server)
             .Select(address => new HostString(address).Host),
     ];
 
-    /// <summary>Returns the error for a refused request, or null.</summary>
+    /// <summary>Returns the error with which to reject the request, or null if it is allowed.</summary>
     public Status? Validate(HttpRequest request)
     {
         // TLS prevents DNS rebinding, because the client checks the host name against the node's certificate. This does not apply if

@@ -9,8 +9,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// Tracks the calls in progress for a graceful stop. Short calls may finish. Long calls, such as watches and waits for a lock, are ended
-/// with a status that makes clients retry on another member.
+/// Tracks the calls in progress, so that the server can shut down gracefully. Short calls are allowed to finish. Long calls, such as
+/// watches and lock waits, are canceled with a status that makes clients retry on another member.
 /// </summary>
 internal sealed class CallDrain : IDisposable
 {
@@ -33,7 +33,7 @@ internal sealed class CallDrain : IDisposable
         BegunToken = _beginning.Token;
     }
 
-    /// <summary>Cancelled when <see cref="Begun"/> completes.</summary>
+    /// <summary>Canceled when the shutdown begins.</summary>
     public CancellationToken BegunToken { get; }
 
     /// <summary>Completes when the node begins to stop, and is therefore no longer ready.</summary>
@@ -95,7 +95,10 @@ internal sealed class CallDrain : IDisposable
         if (IsEndingLongCalls && !aborted.IsCancellationRequested) ReportStop(context, isStream);
     }
 
-    /// <summary>Aborts the call at the stop, because the gateway's clients expect a broken connection from a member that is gone.</summary>
+    /// <summary>
+    /// Runs a long JSON call, and aborts its connection at shutdown, because gateway clients expect a broken connection from a member that
+    /// has stopped.
+    /// </summary>
     public async Task RunLongJsonCallAsync(HttpContext context, Func<Task> call)
     {
         using var registration = _endingToken.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
@@ -109,7 +112,9 @@ internal sealed class CallDrain : IDisposable
         _ending.Dispose();
     }
 
-    /// <summary>Replaces the status "cancelled", after which etcd's clients would give up their watches.</summary>
+    /// <summary>
+    /// Replaces the CANCELLED status with the "server stopped" error, because etcd's clients do not resume a watch after CANCELLED.
+    /// </summary>
     private static void ReportStop(HttpContext context, bool isStream)
     {
         var response = context.Response;

@@ -5,7 +5,10 @@ using Microsoft.AspNetCore.Connections;
 
 namespace ActorQuorum.Server.Http;
 
-/// <summary>When a client resets its stream, Kestrel fails the read first, and cancels the call's token a moment later.</summary>
+/// <summary>
+/// Wraps the request stream of a gRPC call, so that a stream reset by the client surfaces as the CANCELLED status instead of an internal
+/// error. The call's token cannot be used for this, because Kestrel fails the read before it cancels the token.
+/// </summary>
 internal sealed class CancellableRequests<T>(IAsyncStreamReader<T> requests) : IAsyncStreamReader<T>
 {
     public T Current => requests.Current;

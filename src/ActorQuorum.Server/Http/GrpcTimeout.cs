@@ -3,7 +3,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Http;
 
-/// <summary>The header <c>grpc-timeout</c>: at most eight digits and a unit.</summary>
+/// <summary>
+/// Parses and adjusts the <c>grpc-timeout</c> header, which carries a call's deadline as at most eight digits and a unit.
+/// </summary>
 internal static class GrpcTimeout
 {
     private const int DigitsLimit = 8;
@@ -13,8 +15,8 @@ internal static class GrpcTimeout
     private static readonly TimeSpan s_max = TimeSpan.FromDays(40);
 
     /// <summary>
-    /// Takes the time since a call's start off its header, because Grpc.AspNetCore starts its timer only when it gets the call. Returns
-    /// false if no time is left.
+    /// Subtracts the time that a call has already waited from its header, because Grpc.AspNetCore starts its timer only when it receives
+    /// the call. Returns false if no time is left.
     /// </summary>
     public static bool TryReduce(IHeaderDictionary headers, TimeSpan elapsed)
     {

@@ -9,7 +9,10 @@ using Microsoft.Extensions.Primitives;
 
 namespace ActorQuorum.Server.Http;
 
-/// <summary>The health checks behind the HTTP pages and gRPC's health service. Each returns the problem, or null.</summary>
+/// <summary>
+/// The health checks behind <c>/health</c>, <c>/livez</c>, <c>/readyz</c> and the gRPC health service. Each check returns a description of
+/// the failure, or null if it passes.
+/// </summary>
 internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
 {
     // As in etcd, a health check fails if its test read takes longer than this.
@@ -23,13 +26,16 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
 
     public IReadOnlyList<MemberProblem> Problems => node.Status.Problems;
 
-    /// <summary>The alarm is an entry of the log, for which a majority may have no room.</summary>
+    /// <summary>
+    /// Whether the cluster is out of space. The NOSPACE alarm alone is not enough, because it is a log entry, which full disks may be
+    /// unable to commit.
+    /// </summary>
     private bool LacksSpace => Problems.Any(problem => problem.Is(ProblemKind.NoSpace));
 
     /// <summary>
-    /// etcd's health check: no alarm is active, the node is not in trouble, it has a leader, and a linearizable read succeeds. With
-    /// <paramref name="isSerializable"/>, only the node itself is checked. Supervisors use that form as a liveness probe, so it ignores
-    /// the <see cref="Problems"/>, which no restart solves.
+    /// etcd's health check, which passes if no alarm is active, the node is healthy and has a leader, and a linearizable read succeeds.
+    /// With <paramref name="isSerializable"/>, only the node itself is checked. Supervisors use that form as a liveness probe, so it
+    /// ignores the <see cref="Problems"/>, which a restart would not solve.
     /// </summary>
     public async Task<string?> CheckHealthAsync(bool isSerializable, StringValues excludedAlarms, CancellationToken cancellationToken)
     {
@@ -68,7 +74,9 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
         _ => throw new ArgumentOutOfRangeException(nameof(check)),
     };
 
-    /// <summary>Returns this node's first problem that is more than a warning. Its kind is written like an alarm's name.</summary>
+    /// <summary>
+    /// Describes this node's first problem that is not just a warning, with its kind formatted like an alarm name, or returns null.
+    /// </summary>
     private string? FindFailure(StringValues excluded) => node.Status.GetOwnProblems().Where(problem => !problem.IsWarning)
         .Select(problem => (Name: problem.Kind.ToUpperInvariant().Replace('-', '_'), problem.Description))
         .Where(problem => !excluded.Contains(problem.Name)).Select(problem => $"{problem.Name} {problem.Description}").FirstOrDefault();
@@ -96,10 +104,10 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
     /// <summary>Reads a key as a test. Returns the error, or null.</summary>
     private async Task<string?> ReadAsync(Consistency consistency, CancellationToken cancellationToken)
     {
-        // A slow entry can delay even a serializable read, and a restart would only begin the replay again.
+        // Stay live during startup: a slow log entry can delay even a serializable read, and a restart would only begin the replay again.
         if (consistency == Consistency.Serializable && IServedNode.Of(node)?.Starting is not null) return null;
 
-        // A restart would interrupt the repair.
+        // Stay live while diverged state is being repaired, because a restart would interrupt the repair.
         if (consistency == Consistency.Serializable && node.Status.GetOwnProblems().Any(problem => problem.Is(ProblemKind.StateDiffers)))
             return null;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

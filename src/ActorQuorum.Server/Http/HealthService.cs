@@ -9,7 +9,10 @@ using static Grpc.Health.V1.HealthCheckResponse.Types;
 
 namespace ActorQuorum.Server.Http;
 
-/// <summary>gRPC's health protocol, <c>grpc.health.v1</c>. It bypasses the access checks, because probes cannot log in.</summary>
+/// <summary>
+/// Implements the standard gRPC health checking protocol, <c>grpc.health.v1</c>, on top of <see cref="HealthProbes"/>. It bypasses the
+/// access checks, because probes cannot log in.
+/// </summary>
 internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimeProvider time) : IServiceMethodProvider<HealthService>
 {
     public const string Liveness = "liveness";
@@ -21,7 +24,10 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
     /// <summary>The trailer that repeats for each of <see cref="NodeStatus.Problems"/>, in UTF-8.</summary>
     public const string NoticeTrailer = "actorquorum-notice-bin";
 
-    /// <summary>The trailer that says why the cluster refuses writes, in UTF-8. The node stays ready, because deletes heal that.</summary>
+    /// <summary>
+    /// The trailer that says why the cluster rejects writes, in UTF-8. The node stays ready, because clients must be able to send the
+    /// deletes that free space.
+    /// </summary>
     public const string RefusalTrailer = "actorquorum-refusal-bin";
 
     /// <summary>Clients limit the size of trailers, typically to 8 KiB.</summary>
@@ -60,7 +66,7 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
 
     private async Task WatchAsync(string service, IServerStreamWriter<HealthCheckResponse> answers, ServerCallContext call)
     {
-        // A stop cancels the call, and gRPC would then refuse to write the last status.
+        // Detach from the request's token, because a shutdown cancels it, and gRPC would then not write the final status.
         var ended = call.CancellationToken;
         call.GetHttpContext().RequestAborted = CancellationToken.None;
         var sent = ServingStatus.Unknown;

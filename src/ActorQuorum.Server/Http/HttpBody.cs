@@ -7,8 +7,8 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// Reads the complete body of a request. The Content-Length is checked before memory is allocated. If that header is missing, the
-/// buffer grows as data arrives.
+/// Buffers the body of a unary JSON gateway request, and charges it to the memory budget. The Content-Length is checked before memory is
+/// allocated, and without that header the buffer grows as data arrives.
 /// </summary>
 internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider time) : IDisposable
 {
@@ -47,7 +47,10 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
         return _text is { SizeBytes: 0 } ? RequestBodyTimeout.Reclaimed : status;
     }
 
-    /// <summary>Reserves memory for the objects of the parsed body. The text of an empty object is far smaller than the object.</summary>
+    /// <summary>
+    /// Reserves memory for the objects that parsing will create, because a JSON object such as <c>{}</c> is far smaller than its parsed
+    /// form.
+    /// </summary>
     public Status ReserveObjects()
     {
         var sizeBytes = Bytes.Count((byte)'{') * ObjectBytes;

@@ -8,7 +8,10 @@ using Microsoft.Extensions.Primitives;
 
 namespace ActorQuorum.Server.Http;
 
-/// <summary>A call that has arrived over HTTP, as gRPC or as JSON. It is a feature of its request.</summary>
+/// <summary>
+/// The <see cref="ClientCall"/> for a gRPC or JSON request that arrived through Kestrel. It gives the services access to the request's
+/// headers, addresses and response body, and is stored in the request's feature collection.
+/// </summary>
 internal sealed class HttpCall(HttpContext http) : ClientCall
 {
     public HttpContext Http => http;
@@ -25,7 +28,7 @@ internal sealed class HttpCall(HttpContext http) : ClientCall
 
     public override IPEndPoint? Server => http.Connection.LocalIpAddress is { } address ? new(address, http.Connection.LocalPort) : null;
 
-    /// <summary>A local client that connects to the node's external address has that address as its source, and not loopback.</summary>
+    /// <summary>Also true if both ends have the same address, as when a local client connects to the node's external address.</summary>
     public override bool IsLocal =>
         http.Connection.RemoteIpAddress is not { } remote
         || IPAddress.IsLoopback(remote.IsIPv4MappedToIPv6 ? remote.MapToIPv4() : remote)

@@ -7,6 +7,10 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Http;
 
+/// <summary>
+/// A complete, non-streaming HTTP response of the JSON gateway or a monitoring endpoint, with factory methods that match etcd's bodies and
+/// status codes.
+/// </summary>
 internal readonly record struct HttpReply(int HttpStatus, string ContentType, ReadOnlyMemory<byte> Body)
 {
     public const string Json = "application/json";
@@ -57,7 +61,9 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
         await WriteInPiecesAsync(context, Body);
     }
 
-    /// <summary>Keeps a body out of the connection's buffer until the client reads it.</summary>
+    /// <summary>
+    /// Writes a body in small pieces, so that it is not copied into the connection's buffer faster than the client reads it.
+    /// </summary>
     public static async Task WriteInPiecesAsync(HttpContext context, ReadOnlyMemory<byte> body)
     {
         do

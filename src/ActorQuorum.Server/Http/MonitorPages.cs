@@ -7,7 +7,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Http;
 
-/// <summary>etcd's HTTP endpoints for health, version and metrics.</summary>
+/// <summary>
+/// The etcd-compatible monitoring endpoints: <c>/health</c>, <c>/livez</c>, <c>/readyz</c>, <c>/version</c> and <c>/metrics</c>.
+/// </summary>
 internal sealed class MonitorPages(HealthProbes probes, MetricReader metrics, AdminAddress? admin)
 {
     public static IReadOnlyList<string> Paths { get; } =
@@ -31,7 +33,9 @@ internal sealed class MonitorPages(HealthProbes probes, MetricReader metrics, Ad
         ? HttpReply.Text(StatusCodes.Status200OK, "ok\n")
         : HttpReply.Text(StatusCodes.Status503ServiceUnavailable, $"[-]{problem}\n");
 
-    /// <summary>Without problems, the body is the same as etcd's.</summary>
+    /// <summary>
+    /// Builds the response of <c>/health</c>. It is the same as etcd's, plus a <c>problems</c> array if the node reports any.
+    /// </summary>
     public static HttpReply ToHealthReply(string? reason, IReadOnlyList<MemberProblem> problems)
     {
         var body = new ArrayBufferWriter<byte>();

@@ -3,7 +3,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Http;
 
-/// <summary>Logs a warning if other machines can use the API without a login, once each time this becomes true.</summary>
+/// <summary>
+/// Logs a warning when other machines can use the API without authentication. It checks every second, and warns again only if
+/// authentication was enabled in between.
+/// </summary>
 internal sealed class OpenApiWarning(IQuorumNode node, TimeProvider time, ILogger log) : IDisposable
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
@@ -11,9 +14,9 @@ internal sealed class OpenApiWarning(IQuorumNode node, TimeProvider time, ILogge
     private ITimer? _timer;
     private bool _wasOpen;
 
-    /// <summary>Begins to check whether authentication is enabled.</summary>
-    /// <param name="addresses">The addresses beyond loopback that nothing else protects. There may be none.</param>
-    /// <param name="advice">How to protect them.</param>
+    /// <summary>Starts the periodic check.</summary>
+    /// <param name="addresses">The non-loopback addresses that are not otherwise protected. If there are none, nothing is checked.</param>
+    /// <param name="advice">The remedy to include in the warning.</param>
     public void Start(IReadOnlyList<string> addresses, string advice)
     {
         if (addresses.Count == 0) return;
@@ -22,7 +25,7 @@ internal sealed class OpenApiWarning(IQuorumNode node, TimeProvider time, ILogge
 
         void Check()
         {
-            // A node knows the users only after it has applied its cluster's log.
+            // A node knows whether authentication is enabled only after it has applied the cluster's log.
             var served = IServedNode.Of(node);
             if (served is { IsReplayingAuth: true } || node.Status is { AppliedIndex: 0 } or { CanVote: false, Self.IsLearner: false })
                 return;

@@ -7,8 +7,9 @@ using Microsoft.AspNetCore.Http.Features;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// Turns the reset of a stream into the end of its requests. etcd's client resets a stream after a single keep-alive, and passing an
-/// exception through all layers would cost more than the keep-alive.
+/// Wraps the request body of a LeaseKeepAlive stream, so that an HTTP/2 stream reset reads as a normal end of the stream. etcd's client
+/// resets the stream after a single keep-alive, and propagating the exception through all layers would cost more than the keep-alive
+/// itself.
 /// </summary>
 internal sealed class QuietReset(PipeReader body) : PipeReader, IRequestBodyPipeFeature
 {

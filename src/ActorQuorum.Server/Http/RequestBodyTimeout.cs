@@ -26,7 +26,7 @@ internal sealed class RequestBodyTimeout : IDisposable
         $"actorquorum: the request arrived too slowly: "
         + $"less than {SlowClientGuard.ChunkBytes >> 10} KiB in {SlowClientGuard.Timeout.TotalSeconds} s");
 
-    /// <summary>The error if the sender had stalled, and its memory was given to others.</summary>
+    /// <summary>The error for a stalled request whose reserved memory was reclaimed for other clients.</summary>
     public static Status Reclaimed { get; } =
         new(StatusCode.Cancelled, "actorquorum: the request arrived too slowly, and other clients needed its memory");
 
@@ -34,7 +34,9 @@ internal sealed class RequestBodyTimeout : IDisposable
 
     public bool HasExpired => _timeout.IsCancellationRequested;
 
-    /// <summary>Lets others reclaim the memory of the body if its sender stalls. The timeout then expires at once.</summary>
+    /// <summary>
+    /// Allows the budget to reclaim the body's memory if the sender stalls, in which case this timeout expires immediately.
+    /// </summary>
     public void Offer(MemoryReservation? memory)
     {
         if (memory is null || memory == _wait?.Memory) return;
@@ -68,7 +70,7 @@ internal sealed class RequestBodyTimeout : IDisposable
         }
         catch (ObjectDisposedException)
         {
-            // The body has just ended. Its reader finds the reservation empty.
+            // The body has just been read completely. The reader will notice that its reservation was reclaimed.
         }
     }
 }

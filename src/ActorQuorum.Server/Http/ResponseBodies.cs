@@ -4,9 +4,12 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace ActorQuorum.Server.Http;
 
+/// <summary>
+/// Detects whether a host application's middleware has wrapped the response body, which affects flushing and chunk framing.
+/// </summary>
 internal static class ResponseBodies
 {
-    /// <summary>Whether the response goes straight to Kestrel. A host's middleware can put a buffer in between.</summary>
+    /// <summary>Whether the response body is written directly to Kestrel, with no middleware buffer in between.</summary>
     public static bool WritesToKestrel(this HttpContext context) =>
         context.Features.Get<IHttpResponseBodyFeature>()?.GetType().Assembly == typeof(KestrelServerOptions).Assembly;
 }

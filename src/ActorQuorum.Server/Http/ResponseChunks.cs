@@ -7,8 +7,8 @@ using Microsoft.AspNetCore.Http;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// Makes each message of a JSON stream one chunk of HTTP/1.1, as etcd does. Clients such as etcd3gw parse each chunk by itself. Kestrel
-/// would end a chunk with each of its buffers.
+/// Frames each message of a JSON gateway stream as exactly one HTTP/1.1 chunk, as etcd does, because clients such as etcd3gw parse each
+/// chunk separately. Kestrel's own framing would split a message at buffer boundaries.
 /// </summary>
 internal sealed class ResponseChunks(HttpResponse response) : IMessageFraming
 {
@@ -36,7 +36,7 @@ internal sealed class ResponseChunks(HttpResponse response) : IMessageFraming
         _isWithinChunk = false;
     }
 
-    /// <summary>Writes the end of the response. Returns true if that needs a flush, which Kestrel would not make.</summary>
+    /// <summary>Writes the terminating chunk. Returns true if the caller must flush it, because Kestrel will not.</summary>
     public bool Complete()
     {
         AbortIfCut();
@@ -44,7 +44,7 @@ internal sealed class ResponseChunks(HttpResponse response) : IMessageFraming
         return _hasBegun;
     }
 
-    /// <summary>Nothing can follow a part of a chunk.</summary>
+    /// <summary>Aborts the connection if the previous chunk was left incomplete, because nothing valid can follow it.</summary>
     private void AbortIfCut()
     {
         if (_isWithinChunk) response.HttpContext.Abort();

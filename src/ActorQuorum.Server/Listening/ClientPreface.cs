@@ -3,7 +3,10 @@ using System.IO.Pipelines;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>The first frames that an HTTP/2 client sends, before it has received anything (RFC 9113 §3.4).</summary>
+/// <summary>
+/// The connection preface of an HTTP/2 client: the frames that it sends before it has received anything (RFC 9113 §3.4).
+/// <see cref="GrpcFailover"/> uses it to fingerprint the client's HTTP/2 library.
+/// </summary>
 /// <param name="Settings">A hash of the SETTINGS frame, which differs between libraries. Zero if it is empty, null if missing.</param>
 /// <param name="HasRequest">Whether a HEADERS frame follows.</param>
 internal readonly record struct ClientPreface(int? Settings, bool HasRequest)
@@ -26,7 +29,7 @@ internal readonly record struct ClientPreface(int? Settings, bool HasRequest)
                 var result = await input.ReadAsync(deadline.Token);
                 preface = Parse(result.Buffer);
 
-                // Bytes that were examined here do not wake Kestrel, so it would never reject a malformed first frame.
+                // Stop early if the first frame is not SETTINGS, because bytes examined here would not wake Kestrel to reject it.
                 var lacksSettings = preface.Settings is null && result.Buffer.Length >= MagicBytes + FrameHeaderBytes;
                 var isDone = isEnough(preface) || lacksSettings || result.IsCompleted || result.Buffer.Length >= MaxBytes;
                 input.AdvanceTo(result.Buffer.Start, isDone ? result.Buffer.Start : result.Buffer.End);

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 
 namespace ActorQuorum.Server.Listening;
 
+/// <summary>The protocol that a new client connection speaks.</summary>
 internal enum ClientProtocol
 {
     /// <summary>HTTP/1, or anything unrecognized.</summary>
@@ -15,7 +16,10 @@ internal enum ClientProtocol
     Tls,
 }
 
-/// <summary>Detects the protocol of a connection from its first bytes.</summary>
+/// <summary>
+/// Detects the protocol of a connection from its first bytes, so that <see cref="SharedPort"/> can serve HTTP/1, HTTP/2 and TLS on one
+/// port.
+/// </summary>
 internal static class ProtocolDetector
 {
     // A TLS record that contains a handshake (RFC 8446 §5.1). No HTTP request begins with this byte.

@@ -10,10 +10,16 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>Server-side TLS for client connections. It presents the node's certificate and validates client certificates.</summary>
+/// <summary>
+/// Performs the TLS handshake on the client port: it presents the node's certificate, validates client certificates, and closes connections
+/// whose certificate is later revoked. Certificate files are reloaded when they change.
+/// </summary>
 internal sealed class ClientTls : IDisposable
 {
-    /// <summary>The reasons for refusing a certificate differ within this many letters, and none of these comes from the client.</summary>
+    /// <summary>
+    /// The length of the prefix of a rejection reason that the log groups by. It is long enough to tell the reasons apart, and too short to
+    /// include text from the client.
+    /// </summary>
     private const int KindLength = 24;
 
     private static readonly List<SslApplicationProtocol> s_protocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
@@ -61,7 +67,7 @@ internal sealed class ClientTls : IDisposable
             ApplicationProtocols = s_protocols,
             AllowRenegotiation = false,
 
-            // A resumed session lacks the client's intermediate certificates.
+            // Disable session resumption with client certificates, because a resumed session lacks the client's intermediate certificates.
             AllowTlsResume = _options.ClientCertificates == ClientCertificates.Off,
             EnabledSslProtocols = files.Handshake.Protocols,
             CipherSuitesPolicy = files.Handshake.Suites,
@@ -96,7 +102,8 @@ internal sealed class ClientTls : IDisposable
             throw;
         }
 
-        // A member that is refused as a client still gets MemberAccess.
+        // A cluster member whose certificate is not valid as a client's is still accepted, but is restricted to the calls that MemberAccess
+        // allows.
         bool Accepts(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
         {
             if (errors != SslPolicyErrors.None && certificate is X509Certificate2 leaf && chain?.BuildToAnchor(leaf) == true)
@@ -114,7 +121,9 @@ internal sealed class ClientTls : IDisposable
         }
     }
 
-    /// <summary>Without TLS between the members, only its host identifies a member's certificate.</summary>
+    /// <summary>
+    /// Whether the certificate names a member's client host, which is the only way to recognize a member when peers do not use TLS.
+    /// </summary>
     private bool HasMemberHost(X509Certificate2 certificate) => Node?.View?.Members.Any(
         member => HostAndPort.TryParse(member.ClientAddress) is { } at && certificate.MatchesHostname(at.Host, allowCommonName: false))
         ?? false;
@@ -128,7 +137,7 @@ internal sealed class ClientTls : IDisposable
         connection.Abort(new ConnectionAbortedException("The client's certificate is rejected."));
     }
 
-    /// <summary>Returns why a client's certificate is refused, or null.</summary>
+    /// <summary>Returns why a client's certificate is rejected, or null if it is accepted.</summary>
     private string? Validate(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, CertificateRules rules)
     {
         if (certificate is not X509Certificate2 presented)

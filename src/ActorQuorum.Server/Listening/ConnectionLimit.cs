@@ -6,7 +6,9 @@ namespace ActorQuorum.Server.Listening;
 /// <summary>Limits client connections, so that enough file descriptors remain for storage, peers and the runtime.</summary>
 internal static class ConnectionLimit
 {
-    /// <summary>Each port accepts this many connections even without room in the account, so that the node stays reachable.</summary>
+    /// <summary>
+    /// Each port accepts this many connections even if the file descriptor budget is exhausted, so that the node stays reachable.
+    /// </summary>
     public const int MinConnections = 8;
 
     /// <summary>Returns the effective limit, and logs a warning if it is below the configured limit.</summary>

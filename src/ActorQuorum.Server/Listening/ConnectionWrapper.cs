@@ -5,7 +5,7 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>A connection that forwards everything to another one.</summary>
+/// <summary>The base class for decorators of a Kestrel connection, which forwards every member to the inner connection.</summary>
 internal abstract class ConnectionWrapper(ConnectionContext inner) : ConnectionContext
 {
     public override IDuplexPipe Transport

@@ -5,8 +5,9 @@ using System.IO.Pipelines;
 namespace ActorQuorum.Server.Listening;
 
 /// <summary>
-/// Lets an HTTP/2 connection send a GOAWAY frame that names the last stream that was processed, so that the client can safely retry all
-/// later streams (RFC 9113 §6.8). Kestrel's own GOAWAY always covers every stream that it has received.
+/// Wraps the output pipe of an HTTP/2 connection, so that <see cref="GrpcFailover"/> can send a GOAWAY frame that names the last stream
+/// processed, after which the client can safely retry all later streams (RFC 9113 §6.8). Kestrel's own GOAWAY always covers every stream
+/// that it has received.
 /// </summary>
 /// <remarks>Kestrel flushes only whole frames, so the frame is inserted just before a flush, or before the first write after one.</remarks>
 internal sealed class GoAwayOutput(IDuplexPipe transport) : PipeWriter, IDuplexPipe
@@ -38,7 +39,7 @@ internal sealed class GoAwayOutput(IDuplexPipe transport) : PipeWriter, IDuplexP
         }
     }
 
-    /// <summary>Admits no later streams, and sends the frame together with Kestrel's next one.</summary>
+    /// <summary>Stops admitting new streams. The GOAWAY frame is sent with Kestrel's next write.</summary>
     public void GoAway()
     {
         lock (_gate) _isGoingAway = true;

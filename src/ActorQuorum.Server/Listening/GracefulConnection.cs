@@ -22,7 +22,8 @@ internal sealed class GracefulConnection(ConnectionContext inner, PipeReader soc
 
     public override void Abort(ConnectionAbortedException abortReason)
     {
-        // Kestrel gives no reason when an idle connection's input ends. During a drain, it may have ended that input itself.
+        // Kestrel aborts without a reason when an idle connection's input ends. Ignore that while closing, because Kestrel may have ended
+        // the input itself.
         if (abortReason is null && IsClosing) return;
 
         // Kestrel's socket transport sends a reset only if the abort has a reason.
@@ -37,12 +38,13 @@ internal sealed class GracefulConnection(ConnectionContext inner, PipeReader soc
     }
 
     /// <summary>
-    /// Waits until the client closes the connection, or the server aborts it. The client must first read the last GOAWAY frame, which
-    /// tells it which calls to repeat elsewhere. If the socket were closed already, the client's next write would fail all these calls.
+    /// Waits until the client closes the connection or the server aborts it, so that the client can read the last GOAWAY frame, which tells
+    /// it which calls to retry elsewhere. If the socket were already closed, the client's next write would fail all those calls.
     /// </summary>
     private async Task WaitForClientAsync(Socket socket)
     {
-        // The transport then stops reading at the client's next bytes. With TLS, Kestrel has completed only the decrypted input.
+        // Complete the raw input, so that the transport stops reading when the client next sends. With TLS, Kestrel has completed only the
+        // decrypted input.
         await socketInput.CompleteAsync();
         await Task.Delay(Timeout.Infinite, ConnectionClosed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try

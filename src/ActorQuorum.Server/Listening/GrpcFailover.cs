@@ -10,17 +10,18 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 namespace ActorQuorum.Server.Listening;
 
 /// <summary>
-/// Makes a drained or removed member look dead to gRPC's load balancers, which leave an address only when they cannot connect to it. The
-/// port must stay open for probes and operators, and a connection reveals its purpose only with a call, so this takes two steps:
+/// Makes gRPC clients fail over from a member that is drained (unhealthy) or removed. gRPC's load balancers abandon an address only when
+/// they cannot connect, but the port must stay open for probes and operators, so this takes two steps:
 /// <list type="number">
-/// <item>A data call is refused with GOAWAY and REFUSED_STREAM, after which gRPC retries it transparently (gRFC A6).</item>
+/// <item>A data call is rejected with GOAWAY and REFUSED_STREAM, after which gRPC retries it transparently (gRFC A6).</item>
 /// <item>For a minute, that client's new connections are closed before the HTTP/2 handshake, so the retry goes to another member.</item>
 /// </list>
-/// A client is recognized by its IP address and its SETTINGS frame, so that tools with another HTTP/2 library on its host still connect.
+/// A client is recognized by its IP address and its SETTINGS frame, so that tools on the same host with another HTTP/2 library can still
+/// connect.
 /// </summary>
 /// <remarks>
-/// Go and .NET clients get an error from <c>WithdrawalGate</c> instead, because they share their libraries with etcdctl, the kubelet's
-/// probes and aq. An empty SETTINGS frame identifies nobody, since Go sends that too.
+/// Go and .NET clients get an error from <see cref="WithdrawalGate"/> instead, because they share their libraries with etcdctl, the
+/// kubelet's probes and aq. An empty SETTINGS frame is not used as a fingerprint, because Go sends one too.
 /// </remarks>
 internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refusalLog, TimeProvider time)
 {
@@ -43,7 +44,8 @@ internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refus
         var preface = await ClientPreface.PeekAsync(input, static seen => seen.Settings is not null, s_settingsTimeout);
         if (preface.Settings is { } settings and not 0 && connection.RemoteEndPoint is IPEndPoint remote)
         {
-            // A proxy also carries the calls of operators. Unlike gRPC, it sends its request without waiting for the handshake.
+            // Do not block a proxy, which also carries operators' calls. Unlike gRPC, a proxy sends its request without waiting for the
+            // handshake.
             var client = new Client(remote.Address, connection.LocalEndPoint, settings);
             if (Cause is not null && IsRefused(client)
                 && !(await ClientPreface.PeekAsync(input, static seen => seen.HasRequest, s_requestTimeout)).HasRequest)
@@ -60,7 +62,10 @@ internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refus
         await next(connection);
     }
 
-    /// <summary>Every request must pass here first, because the client may retry any stream that was not admitted.</summary>
+    /// <summary>
+    /// Rejects a request whose client must fail over. Every request must pass through here first, because the client may retry any stream
+    /// that was not admitted.
+    /// </summary>
     public Task FilterAsync(HttpContext context, RequestDelegate next)
     {
         if (context.Features[typeof(KnownConnection)] is not KnownConnection connection) return next(context);
@@ -82,7 +87,8 @@ internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refus
         var isOtherGrpc = agent.Contains("grpc-", StringComparison.Ordinal)
             && !agent.Contains("grpc-go/", StringComparison.Ordinal) && !agent.Contains("grpc-dotnet/", StringComparison.Ordinal);
 
-        // A stale member does not know the current users, and a client that cannot log in never makes a data call.
+        // Auth calls also fail over from a stale member, which does not know the current users, because a client that cannot log in never
+        // makes a data call.
         var needsUsers = node!.View!.IsStale && method.StartsWith("/etcdserverpb.Auth/", StringComparison.Ordinal);
         return isOtherGrpc && (needsUsers || CallAccess.IsDataCall(method));
     }
@@ -96,7 +102,7 @@ internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refus
     {
         lock (_gate)
         {
-            // A forgotten client is refused again at its next data call.
+            // Clearing is safe, because a forgotten client is recorded again at its next data call.
             if (_refusedAt.Count >= MaxClients) _refusedAt.Clear();
             _refusedAt[client] = time.GetTimestamp();
         }

@@ -7,7 +7,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>An address on which the server listens. It knows its setting, so that errors can say what to change.</summary>
+/// <summary>
+/// A configured address on which the server listens, together with the setting that it came from, so that resolution and bind errors can
+/// say what to change.
+/// </summary>
 /// <param name="Kind">The name of the address in messages.</param>
 /// <param name="Text">The host:port.</param>
 /// <param name="Key">The setting that contains the address.</param>

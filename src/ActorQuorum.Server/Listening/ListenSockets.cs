@@ -6,7 +6,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>Creates the listening sockets, and helps to close them without resetting a connection.</summary>
+/// <summary>
+/// Creates and tunes the listening sockets of a <see cref="PortListener"/>, and lets a graceful shutdown empty their accept backlog, so
+/// that closing them resets no client connection.
+/// </summary>
 internal sealed class ListenSockets
 {
     // Linux's SOL_SOCKET and SO_ATTACH_FILTER.
@@ -20,7 +23,10 @@ internal sealed class ListenSockets
 
     private readonly List<Socket> _sockets = [];
 
-    /// <summary>Closing a socket resets the connections in its backlog, whose clients may have sent a request already.</summary>
+    /// <summary>
+    /// Whether connections are waiting to be accepted. Closing the socket would reset them, although their clients may already have sent a
+    /// request.
+    /// </summary>
     public bool HasBacklog
     {
         get
@@ -37,8 +43,8 @@ internal sealed class ListenSockets
     }
 
     /// <summary>
-    /// Keeps new connections out of the backlog, so that it can be emptied before the sockets close. A client whose SYN packet is dropped
-    /// repeats it, and is then refused before it has sent a request. Only Linux supports this.
+    /// Drops incoming SYN packets, so that the backlog can be emptied before the sockets close. An affected client retransmits its SYN, and
+    /// then gets "connection refused" before it has sent a request. Only Linux supports this.
     /// </summary>
     public void IgnoreNewConnections()
     {
@@ -86,7 +92,10 @@ internal sealed class ListenSockets
         return socket;
     }
 
-    /// <summary>The kernel would otherwise take megabytes for each client that does not read. Connections inherit the limit.</summary>
+    /// <summary>
+    /// Sets TCP_NOTSENT_LOWAT, which accepted connections inherit, because the kernel would otherwise buffer megabytes for each client that
+    /// does not read.
+    /// </summary>
     private static void LimitUnsentBytes(Socket socket)
     {
         try

@@ -3,10 +3,10 @@ using Microsoft.AspNetCore.Http;
 namespace ActorQuorum.Server.Listening;
 
 /// <summary>
-/// Marks the connection of a member whose certificate the rules for clients refuse. It has no user, and serves only the calls that
-/// joining and <c>aq health</c> need.
+/// A connection feature that restricts a cluster member whose certificate is not valid as a client certificate. <see cref="ClientTls"/>
+/// accepts such a connection, but it has no user and may make only the two calls that joining and <c>aq health</c> need.
 /// </summary>
-/// <param name="close">Logs the refusal, and closes the connection.</param>
+/// <param name="close">Logs the rejection and closes the connection, when any other call arrives.</param>
 internal sealed class MemberAccess(Action close)
 {
     public static Task FilterAsync(HttpContext context, RequestDelegate next) =>

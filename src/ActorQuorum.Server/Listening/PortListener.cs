@@ -15,7 +15,10 @@ using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>A Kestrel server whose addresses each accept HTTP/1 and HTTP/2.</summary>
+/// <summary>
+/// Configures and runs a Kestrel server for <see cref="EtcdServer"/>, on which every address accepts both HTTP/1 and HTTP/2 (see
+/// <see cref="SharedPort"/>), with limits on connections, streams and buffer memory.
+/// </summary>
 internal sealed class PortListener : IDisposable
 {
     // The stream limit per connection is the node's pending-request limit divided by ConnectionsToFill, so that one client cannot
@@ -50,7 +53,7 @@ internal sealed class PortListener : IDisposable
         _options.Limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30);
         var transport = new SocketTransportFactory(Options.Create(Sockets.CreateOptions()), loggers);
 
-        // Connections are charged once their protocol is known. This also limits the others, which need less.
+        // A connection is charged to the memory budget only once its protocol is known, so this cap also bounds the memory of the others.
         maxConnections = (int)Math.Min(maxConnections, HeapAccount.Process.TotalBytes / 4 / ConnectionAccount.Process.ConnectionBytes);
         _refusalLog = refusalLog;
         _tls = tls;
@@ -62,13 +65,15 @@ internal sealed class PortListener : IDisposable
 
     public SharedPort Port { get; }
 
-    /// <summary>Null if the connections are so few that they need no account, and must work when it is exhausted.</summary>
+    /// <summary>
+    /// The memory budget for connections. Null for a monitoring port, whose few connections must work even when the budget is exhausted.
+    /// </summary>
     public ConnectionAccount? Memory { get; init; } = ConnectionAccount.Process;
 
-    /// <summary>Null if the port serves no data calls.</summary>
+    /// <summary>Makes gRPC clients fail over when this member is drained. Null if the port serves no data calls.</summary>
     public GrpcFailover? Failover { get; init; }
 
-    /// <summary>Adds an address. The result has the assigned port after the start.</summary>
+    /// <summary>Adds an address to listen on. The returned options contain the assigned port once the server has started.</summary>
     public ListenOptions Add((ListenAddress Address, IPEndPoint EndPoint) resolved)
     {
         _addresses.Add(resolved);

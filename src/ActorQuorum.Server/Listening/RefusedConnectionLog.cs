@@ -6,7 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>Logs why connections were refused, at most once per period for each client and kind of problem.</summary>
+/// <summary>
+/// Logs why client connections were rejected, at most once every ten minutes for each client address and kind of problem, so that a
+/// reconnecting client cannot flood the log.
+/// </summary>
 internal sealed class RefusedConnectionLog(ILogger log, TimeProvider time)
 {
     private static readonly TimeSpan s_period = TimeSpan.FromMinutes(10);
@@ -14,7 +17,8 @@ internal sealed class RefusedConnectionLog(ILogger log, TimeProvider time)
     private readonly LogThrottle _throttle = new(time, s_period);
 
     /// <summary>
-    /// <paramref name="kind"/> is part of the throttling key, so put client-supplied text only in <paramref name="reason"/>.
+    /// Logs a rejection unless it is throttled. <paramref name="kind"/> is part of the throttling key, so put client-supplied text only in
+    /// <paramref name="reason"/>.
     /// </summary>
     public void Add(ConnectionContext connection, string kind, string reason)
     {

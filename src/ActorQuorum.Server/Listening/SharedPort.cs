@@ -96,7 +96,7 @@ internal sealed class SharedPort(
                     continue;
                 }
 
-                // The socket is closed before the next one is accepted.
+                // Await the close, so that the descriptor is free before the next connection is accepted.
                 refusalLog.Add(connection, "descriptors", "the process has too few file descriptors left: raise the limit (ulimit -n)");
                 await RefuseAsync(connection);
             }
@@ -164,7 +164,7 @@ internal sealed class SharedPort(
     {
         try
         {
-            // Dispose instead of aborting, because an answer may still be in transit.
+            // Dispose instead of aborting, because an error response may still be in transit.
             await connection.DisposeAsync();
         }
         finally
@@ -229,7 +229,7 @@ internal sealed class SharedPort(
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {
-            // The client was too slow or has disconnected, so it gets no answer.
+            // The client was too slow or has disconnected, so it gets no response.
             return null;
         }
         finally
@@ -284,6 +284,7 @@ internal sealed class SilentConnections
     }
 }
 
+/// <summary>A Kestrel listener that accepts the connections which <see cref="SharedPort"/> has sorted into a channel.</summary>
 internal sealed class ChannelConnectionListener(
     EndPoint endPoint, Channel<ConnectionContext> connections, Func<ValueTask> unbind, Func<ValueTask> dispose) : IConnectionListener
 {

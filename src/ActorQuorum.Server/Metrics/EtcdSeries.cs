@@ -2,7 +2,10 @@ using ActorQuorum.Platform.Metrics;
 
 namespace ActorQuorum.Server.Metrics;
 
-/// <summary>Repeats a node's metrics under the names that etcd's alerts and dashboards use (docs/reference/metrics.md).</summary>
+/// <summary>
+/// Publishes some of a node's metrics a second time under etcd's names, so that existing etcd alerts and dashboards work
+/// (docs/reference/metrics.md).
+/// </summary>
 internal static class EtcdSeries
 {
     private static readonly Alias[] s_aliases =
@@ -38,7 +41,7 @@ internal static class EtcdSeries
             Series = alias.PeerLabel is { } label ? [.. LabelWithIds(family.Series, label, members)] : family.Series,
         };
 
-    /// <summary>etcd identifies a peer by its member id in hexadecimal. The series of former members are left out.</summary>
+    /// <summary>Relabels per-peer series with the member ID in hexadecimal, as etcd does, and drops the series of former members.</summary>
     private static IEnumerable<MetricSeriesSnapshot> LabelWithIds(
         IEnumerable<MetricSeriesSnapshot> all, string label, IEnumerable<MemberInfo> members) =>
         from series in all

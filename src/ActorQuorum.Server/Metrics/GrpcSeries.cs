@@ -16,8 +16,10 @@ internal static class GrpcSeries
         new("etcdserverpb.Lease", "LeaseKeepAlive", MethodType.DuplexStreaming),
     ];
 
-    /// <param name="families">Collected before <paramref name="tallies"/> are read, so that no call ends before it has started.</param>
-    /// <param name="tallies">The methods that clients have called.</param>
+    /// <param name="families">
+    /// The collected metrics. Collect them before <paramref name="tallies"/> is read, so that no call is counted as ended but not started.
+    /// </param>
+    /// <param name="tallies">The counters of the methods that clients have called.</param>
     public static IEnumerable<MetricFamilySnapshot> Derive(IReadOnlyList<MetricFamilySnapshot> families, IEnumerable<MethodTally> tallies)
     {
         var started = tallies.ToLookup(tally => new MethodName(tally.Method.ServiceName, tally.Method.Name, tally.Method.Type));
