@@ -21,24 +21,24 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Server;
 
-/// <summary>Makes the methods of a service available to clients.</summary>
+/// <summary>Exposes the methods of a gRPC service to clients. Both the Kestrel server and the simulator implement it.</summary>
 internal interface IServiceRegistry
 {
     void Add<TService>(TService service, Action<ServiceBinderBase, TService> bind)
         where TService : class;
 }
 
-/// <summary>Describes the server that carries their calls.</summary>
-/// <param name="Budget">The memory of all clients.</param>
-/// <param name="Instruments">The metrics of their calls.</param>
+/// <summary>What the services need from the server, real or simulated, that hosts them.</summary>
+/// <param name="Budget">The memory budget that all clients share.</param>
+/// <param name="Instruments">The metrics of client calls.</param>
 /// <param name="Time">The clock.</param>
 /// <param name="Log">The server's log.</param>
 internal sealed record ServiceHost(MemoryBudget Budget, ServerInstruments Instruments, TimeProvider Time, ILogger Log)
 {
-    /// <summary>Supplies the logs for the audit and for slow requests.</summary>
+    /// <summary>Creates the audit logger and the slow-request logger.</summary>
     public ILoggerFactory Loggers { get; init; } = NullLoggerFactory.Instance;
 
-    /// <summary>Null if the server has no separate address for administration.</summary>
+    /// <summary>Tests whether a local endpoint is the admin address. Null if the server has no separate admin address.</summary>
     public Func<IPEndPoint?, bool>? IsAdminAddress { get; init; }
 
     /// <summary>If this is null, client URLs are reported with the scheme of the current call.</summary>
@@ -47,11 +47,15 @@ internal sealed record ServiceHost(MemoryBudget Budget, ServerInstruments Instru
     /// <summary>Cancelled when the node begins to stop.</summary>
     public CancellationToken Stopping { get; init; }
 
-    /// <summary>Cancelled when the stop ends watches and waits for locks.</summary>
+    /// <summary>Canceled when the shutdown terminates watches and lock waits.</summary>
     public CancellationToken LongCallsEnd { get; init; }
 }
 
-/// <summary>Assembles the services of a node, for the server and for the simulator.</summary>
+/// <summary>
+/// The composition root of a node's client API: it creates etcd's gRPC services (KV, Watch, Lease and the others), ActorQuorum's own
+/// services, and the access checks and limits that they share. It is independent of the transport, so both the Kestrel server and the
+/// simulator use it.
+/// </summary>
 internal sealed class NodeServices : IDisposable
 {
     private readonly IQuorumNode _node;

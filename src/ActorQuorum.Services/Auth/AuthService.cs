@@ -14,7 +14,10 @@ using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
 
 namespace ActorQuorum.Server.Auth;
 
-/// <summary>etcd's Auth service. Passwords are hashed on this node, so they never reach other nodes or the log.</summary>
+/// <summary>
+/// Implements etcd's Auth service: login, users, roles and permissions. Passwords are hashed on this node, so plaintext passwords never
+/// reach other nodes or the Raft log.
+/// </summary>
 internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQueue passwords) : Etcd.Wire.Auth.AuthBase
 {
     private const int TokenKeyBytes = 32;
@@ -144,7 +147,10 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
             context),
     };
 
-    /// <summary>Older members cannot verify a bcrypt hash from the log. As in etcd, a plain password takes precedence.</summary>
+    /// <summary>
+    /// Rejects a client-supplied bcrypt hash, because members that run an older release cannot verify it. As in etcd, a plain password
+    /// takes precedence.
+    /// </summary>
     private static void RejectHashedPassword(string password, string hashedPassword)
     {
         if (password.Length == 0 && hashedPassword.Length > 0) throw ErrorTable.HashedPassword.ToException();
@@ -162,8 +168,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
 
     private async Task<AuthenticateResponse> LogInAsync(AuthenticateRequest request, ServerCallContext context)
     {
-        // Without a leader, or after a withdrawal, use the local state, so that operators can still log in and repair the cluster.
-        // The exception is a node that is still replaying its log, because it has not loaded the users yet.
+        // If the node has no leader or is drained, use its local state, so that operators can still log in and repair the cluster. A node
+        // that is still replaying its log cannot do this, because it has not loaded the users yet.
         var knowsUsers = access.State != AuthState.Locked;
         var hasWithdrawn = IServedNode.Of(node)?.View?.Withdrawal is not null && access.State.IsEnabled;
         var isLocal = (node.Status.Leader.IsNone || hasWithdrawn) && knowsUsers;
@@ -173,7 +179,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         var user = auth.Users.GetValueOrDefault(request.Name);
         var isCorrect = await passwords.RunAsync(() => _verified.Matches(user, request.Password), context.CancellationToken);
 
-        // Another member may know a newer password.
+        // A drained member may have missed a password change, so let the client retry on another member.
         if (hasWithdrawn && !isCorrect) throw ErrorTable.TryAgain(ErrorTable.NoLeader).ToException();
         return isCorrect && user is not null
             ? new AuthenticateResponse { Header = header, Token = access.Tokens.Issue(auth, user) }

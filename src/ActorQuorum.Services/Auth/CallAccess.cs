@@ -14,8 +14,9 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Auth;
 
 /// <summary>
-/// Identifies the user of each gRPC or JSON call, and authorizes the calls that the state machine does not check. While
-/// authentication is disabled, it rejects only administrative calls from other machines.
+/// Authentication and authorization for client calls. It identifies the user from a token or a client certificate, and authorizes the calls
+/// that the replicated state machine does not check itself, such as administration, watches and local reads. While authentication is
+/// disabled, it rejects only administrative calls from other machines.
 /// </summary>
 internal sealed class CallAccess(
     IQuorumNode node, TimeProvider time, Func<IPEndPoint?, bool>? isAdminAddress = null, AuditLog? audit = null,
@@ -23,7 +24,7 @@ internal sealed class CallAccess(
 {
     private const string Bearer = "Bearer ";
 
-    /// <summary>Clients open an unavailable stream again, and can log in then.</summary>
+    /// <summary>Uses UNAVAILABLE, because clients then reopen the stream and can log in again.</summary>
     private static readonly Status s_needsNewLogin =
         new(StatusCode.Unavailable, "actorquorum: this stream needs a new login, so open it again");
 
@@ -77,7 +78,7 @@ internal sealed class CallAccess(
         Data,
     }
 
-    /// <summary>The users and roles that this node admits.</summary>
+    /// <summary>The users and roles as this node currently knows them.</summary>
     public AuthState State => _node?.Auth ?? AuthState.Initial;
 
     public AuthTokens Tokens { get; init; } = new(time);
@@ -86,13 +87,18 @@ internal sealed class CallAccess(
 
     public bool AllowsRemoteAdministration { get; init; }
 
-    /// <summary>Read this before a call is checked, because the node can catch up between the check and the response.</summary>
+    /// <summary>
+    /// Determines which auth errors are provisional because the node is starting. Read it before checking a call, because the node can
+    /// catch up between the check and the response.
+    /// </summary>
     public EarlyRefusals EarlyRefusals => new(IsStarting ? State : null);
 
-    /// <summary>Whether authentication may be enabled although this node's state says otherwise. Its first leader will tell.</summary>
+    /// <summary>
+    /// Whether authentication may be enabled although the local state says otherwise, because the node has not yet caught up with a leader.
+    /// </summary>
     public bool MayLackUsers => IsStarting && !State.IsEnabled;
 
-    /// <summary>Whether the node must serve no keys from its own state, because they may need a login by now.</summary>
+    /// <summary>Whether the node must not serve local reads, because authentication may have been enabled without its knowledge.</summary>
     public bool MayHaveMissedAuth => _node is { MayHaveMissedAuth: true };
 
     private bool IsStarting => startup is { IsStarting: true };
@@ -118,18 +124,18 @@ internal sealed class CallAccess(
     /// <summary>Checks a call before it reaches its service.</summary>
     /// <param name="request">The message, or null for a stream of messages.</param>
     /// <param name="context">The call.</param>
-    /// <exception cref="RpcException">The call is refused.</exception>
+    /// <exception cref="RpcException">The call is rejected.</exception>
     public void Check(object? request, ServerCallContext context)
     {
         Cluster.Check(ClientCall.Of(context));
 
-        // It reveals only a log index, and clients need it at both addresses.
+        // Opening a write session needs no check, because it reveals only a log index and clients need it at both addresses.
         if (request is OpenSessionRequest) return;
         var rule = GetRule(request, context.Method);
         if (isAdminAddress is not null) CheckAddress(rule, isAdminAddress(ClientCall.Of(context).Server));
         var auth = State;
 
-        // A removed member never learns that a user was deleted. Listing the members needs no user.
+        // A removed member never learns that a user was deleted, so it serves only the member list, which needs no user.
         if (auth.IsEnabled && _node!.View is { SeemsRemoved: true } && request is not MemberListRequest) throw s_removed.ToException();
         switch (rule)
         {
@@ -175,7 +181,7 @@ internal sealed class CallAccess(
     }
 
     /// <summary>Checks whether the user of a call may read all keys of an interval, for example to watch them.</summary>
-    /// <returns>The reason for a refusal, or null.</returns>
+    /// <returns>The reason for a rejection, or null if the read is permitted.</returns>
     /// <exception cref="RpcException">The token is invalid.</exception>
     public Refusal? CheckRead(ServerCallContext context, KeyInterval keys)
     {
@@ -183,7 +189,7 @@ internal sealed class CallAccess(
         return AccessRules.CheckKeys(auth, GetCaller(auth, context), KeyAccess.Read, keys);
     }
 
-    /// <summary>Returns the user of a call as it is now, or null.</summary>
+    /// <summary>Returns the current record of the call's user, or null if there is none.</summary>
     /// <exception cref="RpcException">The token is invalid.</exception>
     public AuthUser? FindUser(ServerCallContext context)
     {
@@ -191,10 +197,13 @@ internal sealed class CallAccess(
         return auth.Users.GetValueOrDefault(GetCaller(auth, context).User ?? "");
     }
 
-    /// <summary>Checks an open stream before it sends more. It outlives its token, but not its password or its permission.</summary>
+    /// <summary>
+    /// Rechecks an open stream before it sends more data. A stream survives the expiry of its token, but not a password change or the loss
+    /// of its permission.
+    /// </summary>
     /// <param name="opener">The user at the start of the stream, or null if authentication was disabled then.</param>
-    /// <param name="keys">The keys that it reads.</param>
-    /// <exception cref="RpcException">It may not read them any more.</exception>
+    /// <param name="keys">The keys that the stream reads.</param>
+    /// <exception cref="RpcException">The stream may no longer read these keys.</exception>
     public void CheckStream(AuthUser? opener, KeyInterval keys)
     {
         var auth = State;

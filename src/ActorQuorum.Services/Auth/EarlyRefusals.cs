@@ -6,26 +6,34 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Auth;
 
-/// <summary>Replaces the refusals of a node that is still starting. Its users may be outdated, so a refusal must not be final.</summary>
-/// <param name="Users">The users at the beginning of the call, or null if the node had started by then.</param>
+/// <summary>
+/// Turns authentication and permission errors into retryable errors while a node is still starting. Its copy of the users and roles may be
+/// outdated until it has caught up, so clients must not treat its rejections as final.
+/// </summary>
+/// <param name="Users">The users when the call began, or null if the node had already finished starting.</param>
 internal readonly record struct EarlyRefusals(AuthState? Users)
 {
-    /// <summary>The error for logins and streams.</summary>
+    /// <summary>The retryable error for logins and streams.</summary>
     public static Status Starting =>
         ErrorTable.TryAgain(new(StatusCode.Unavailable, "actorquorum: this node is starting, and has not caught up with a leader yet"));
 
-    /// <summary>Returns the error for a unary call. Clients know that a write had no effect if it fails with "no leader".</summary>
+    /// <summary>
+    /// Returns the retryable error for a unary call. It is usually "no leader", from which clients know that a write had no effect.
+    /// </summary>
     public static Status GetReplacement(object request) => request is AuthenticateRequest ? Starting : ErrorTable.NoLeader;
 
-    /// <summary>A node that is behind does not know that authentication is enabled, and so has not named the certificate's user.</summary>
+    /// <summary>
+    /// Whether a call failed for lack of a user although it has a client certificate, which happens when this node does not yet know that
+    /// authentication is enabled.
+    /// </summary>
     public static bool HasIgnoredCertificate(string? error, ClientCall call) =>
         error == AuthRefusal.NoUser.Error && call.Certificate is not null;
 
-    /// <summary>Whether the node might accept the call after it has caught up.</summary>
+    /// <summary>Whether this rejection is provisional, because the node might accept the call after it has caught up.</summary>
     public bool Includes(Status refusal) => Users is not null && refusal.Detail is var error
         && (error == AuthRefusal.Denied.Error || error == AuthRefusal.LoginFailed.Error || error == AuthRefusal.BadToken.Error
             || error == AuthRefusal.OldCredentials.Error
 
-            // If the node knows that authentication is enabled, it asks for a login. Root may need one to repair the cluster.
+            // If the node knows that authentication is enabled, "no user" stays final, so that root logs in and can repair the cluster.
             || (error == AuthRefusal.NoUser.Error && (Users == AuthState.Locked || !Users.IsEnabled)));
 }

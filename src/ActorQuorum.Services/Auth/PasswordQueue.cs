@@ -3,7 +3,8 @@ using ActorQuorum.Node.Instances;
 namespace ActorQuorum.Server.Auth;
 
 /// <summary>
-/// Runs slow password hashing outside the actors. The queue is bounded, and uses at most half of the CPU cores.
+/// Runs the deliberately slow password hashing of <see cref="AuthService"/> in a bounded queue on at most half of the CPU cores, so that a
+/// burst of logins cannot starve the node's actors.
 /// </summary>
 internal sealed class PasswordQueue
 {

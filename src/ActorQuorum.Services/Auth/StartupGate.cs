@@ -8,8 +8,9 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Auth;
 
 /// <summary>
-/// Tracks whether a node is still starting: it has not had a leader yet, or has not reapplied the changes to users in its log. etcd
-/// serves nobody during that time, so its clients do not expect final errors from such a node.
+/// Tracks whether a node is still starting, and delays client calls until it is ready. A node is starting until it has seen a leader and
+/// has reapplied the user and role changes in its log. etcd serves no clients during that time, so its clients do not expect final errors
+/// from such a node.
 /// </summary>
 internal sealed class StartupGate : IDisposable
 {
@@ -33,7 +34,9 @@ internal sealed class StartupGate : IDisposable
         CheckLater();
     }
 
-    /// <summary>The log is checked every time, because a node can restart while its server keeps running.</summary>
+    /// <summary>
+    /// Whether the node is starting. Replay is checked every time, because a node can restart while its server keeps running.
+    /// </summary>
     public bool IsStarting => !HasStarted() || IsReplaying;
 
     /// <summary>Whether the log has changes to users or roles that the node has not reapplied yet.</summary>
@@ -43,8 +46,8 @@ internal sealed class StartupGate : IDisposable
     public string? Progress => _auth?.Starting;
 
     /// <summary>
-    /// Delays a call that needs an up-to-date node while there is a <see cref="Progress"/>. It gives up before the client does, so that
-    /// the client learns the reason, and knows that a write had no effect.
+    /// Delays a data call, other than a serializable read, while the node reports startup <see cref="Progress"/>. It times out before the
+    /// client's deadline, so that the client learns the reason and knows that a write had no effect.
     /// </summary>
     /// <exception cref="RpcException">The node is still starting.</exception>
     public async Task WaitForReplayAsync(object request, ServerCallContext call)

@@ -4,8 +4,8 @@ using ActorQuorum.Server.Calls;
 namespace ActorQuorum.Server.Auth;
 
 /// <summary>
-/// The shares of the memory budget for streams. Streams can stay open forever, so they must leave room for other calls. Anyone can
-/// open a stream, so anonymous clients get a smaller share than authenticated users.
+/// Caps the part of the client memory budget that gRPC streams may use, because streams can stay open indefinitely and would otherwise
+/// crowd out unary calls. Anyone can open a stream, so unauthenticated clients get a smaller share.
 /// </summary>
 internal sealed class StreamBudgets
 {
@@ -25,10 +25,10 @@ internal sealed class StreamBudgets
     /// <summary>The memory for the watches on all streams, without their events.</summary>
     public MemoryBudget Watches { get; }
 
-    /// <summary>Memory that makes a stream faster, but that it can do without.</summary>
+    /// <summary>Memory for optional buffering, which makes a stream faster but is not needed for it to work.</summary>
     public MemoryBudget Spare { get; }
 
-    /// <summary>Reserves the memory for a new stream, and gives it to the call. Returns null if there is none.</summary>
+    /// <summary>Reserves the fixed memory of a new stream and attaches it to the call. Returns null if the share is exhausted.</summary>
     public MemoryReservation? TryOpen(ClientCall call)
     {
         var budget = _access.NeedsLogin(call) ? _anonymous : _all;

@@ -6,10 +6,11 @@ using ActorQuorum.StateMachine.Auth;
 namespace ActorQuorum.Server.Auth;
 
 /// <summary>
-/// Verifies passwords, and skips the slow hash for a password that was correct before. etcd's Go client logs in for every stream.
+/// Verifies passwords for <see cref="AuthService"/>, and caches a keyed digest of each correct password to skip the slow hash next time,
+/// because etcd's Go client logs in again for every stream.
 /// </summary>
 /// <remarks>
-/// Call it only in a slot of the <see cref="PasswordQueue"/>. A wrong guess then always occupies a slot for one slow hash, so the cache
+/// Call it only through the <see cref="PasswordQueue"/>. A wrong guess then always occupies a queue slot for one slow hash, so the cache
 /// does not make guessing faster.
 /// </remarks>
 internal sealed class VerifiedPasswords

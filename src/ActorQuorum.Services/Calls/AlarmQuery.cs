@@ -4,12 +4,13 @@ using ActorQuorum.Node;
 
 namespace ActorQuorum.Server.Calls;
 
+/// <summary>Reads etcd's alarms (NOSPACE and CORRUPT) without needing a leader, for health checks and status reports.</summary>
 internal static class AlarmQuery
 {
     private static readonly ReadOnlyMemory<byte> s_all = Command.Encode(CommandKind.Alarm, new AlarmRequest(), Caller.Process);
 
     /// <summary>Returns the active alarms from this node's local state, or an empty list if the query fails.</summary>
-    /// <remarks>A node that replays its log reports none, because they may have ended long ago.</remarks>
+    /// <remarks>A node that is replaying its log reports no alarms, because they may have been cleared long ago.</remarks>
     public static async Task<IReadOnlyList<AlarmMember>> ReadAlarmsAsync(this IQuorumNode node, CancellationToken cancellationToken)
     {
         if (IServedNode.Of(node)?.Starting is not null) return [];

@@ -4,7 +4,10 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Server.Calls;
 
-/// <summary>etcd's ResponseHeader: the cluster and member that answered, the store's revision and the member's term.</summary>
+/// <summary>
+/// etcd's <c>ResponseHeader</c> (cluster ID, member ID, revision and Raft term) as a struct that can write itself in protobuf format, so
+/// that already encoded responses need no allocation for it.
+/// </summary>
 internal readonly record struct AnswerHeader(ulong ClusterId, ulong MemberId, long Revision, long Term)
 {
     private const int HeaderField = 1;
@@ -18,7 +21,7 @@ internal readonly record struct AnswerHeader(ulong ClusterId, ulong MemberId, lo
 
     public static AnswerHeader Create(NodeStatus node, long revision) => new(node.ClusterId, node.Self.Id.Value, revision, node.Term);
 
-    /// <summary>Avoids building the whole status of a real node.</summary>
+    /// <summary>Creates a header from the node's published view if it has one, which is cheaper than building its whole status.</summary>
     public static AnswerHeader Create(IQuorumNode node, long revision) => node is IServedNode { View: { } view }
         ? new(view.ClusterId, view.Self.Value, revision, view.Core.Term)
         : Create(node.Status, revision);
@@ -26,7 +29,7 @@ internal readonly record struct AnswerHeader(ulong ClusterId, ulong MemberId, lo
     public ResponseHeader ToMessage() => new() { ClusterId = ClusterId, MemberId = MemberId, Revision = Revision, RaftTerm = (ulong)Term };
 
     /// <summary>
-    /// Writes the header as the first field of an answer. <paramref name="destination"/> must have <see cref="FieldSize"/> bytes.
+    /// Writes the header as the first field of a response. <paramref name="destination"/> must have <see cref="FieldSize"/> bytes.
     /// </summary>
     public void WriteField(Span<byte> destination)
     {

@@ -5,7 +5,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Calls;
 
-/// <summary>Charges large responses to the memory budget until the client has read them.</summary>
+/// <summary>
+/// Charges large responses to the client memory budget until the client has read them, so that slow readers cannot exhaust the heap. The
+/// etcd services call it before they return a response.
+/// </summary>
 internal sealed class AnswerMemory(MemoryBudget budget, TimeProvider time)
 {
     /// <summary>A list of keys or leases takes this many times its encoded size once it is parsed.</summary>
@@ -15,7 +18,7 @@ internal sealed class AnswerMemory(MemoryBudget budget, TimeProvider time)
     private const int JsonCopies = 4;
     private const int JsonLimitBytes = 64 << 20;
 
-    // The text of small keys is several times their size, so JSON is written in pieces much earlier.
+    // A lower threshold for JSON, because the JSON of small keys is several times their encoded size.
     private const int SmallJsonBytes = 2 << 10;
 
     private const int MaxWaits = 4;
@@ -23,7 +26,8 @@ internal sealed class AnswerMemory(MemoryBudget budget, TimeProvider time)
     public MemoryBudget Budget => budget;
 
     /// <summary>
-    /// Reserves memory for an encoded response until the call completes. A large one is then sent as a <see cref="ClientCall.LongAnswer"/>.
+    /// Reserves memory for an encoded response until the call completes. A large response is then sent in pieces, as a
+    /// <see cref="ClientCall.LongAnswer"/>.
     /// </summary>
     /// <returns>How many bytes of the payload the marshaller must write, or null if there is not enough memory.</returns>
     public int? TryReserve(ReadOnlyMemory<byte> payload, ClientCall call)
@@ -34,10 +38,12 @@ internal sealed class AnswerMemory(MemoryBudget budget, TimeProvider time)
         return 0;
     }
 
-    /// <summary>Returns why <see cref="TryReserve"/> has failed for a query.</summary>
+    /// <summary>Returns the error for a query whose <see cref="TryReserve"/> has failed.</summary>
     public Refusal GetRefusal(int sizeBytes) => Refusal.NoMemoryFor(sizeBytes, budget.MaxBytes);
 
-    /// <summary>Waits a moment if the memory is held by clients that may stall. Returns false if another attempt is useless.</summary>
+    /// <summary>
+    /// Waits briefly if clients that may be stalled hold the memory, so that it can be reclaimed. Returns false if a retry is pointless.
+    /// </summary>
     public async Task<bool> WaitForStalledAsync(int attempt, CancellationToken cancellationToken)
     {
         if (attempt > MaxWaits || !budget.Waits.HasLarge(budget.Account?.Clients ?? budget)) return false;
@@ -56,7 +62,9 @@ internal sealed class AnswerMemory(MemoryBudget budget, TimeProvider time)
     }
 
     /// <summary>Reserves memory for a response message until the result is disposed. Returns null for a small response.</summary>
-    /// <exception cref="RpcException">There is not enough memory. The error of a write always says that it took effect.</exception>
+    /// <exception cref="RpcException">
+    /// There is not enough memory. For a write, the error always says that the write took effect.
+    /// </exception>
     public MemoryReservation? Take(int sizeBytes, ServerCallContext context, Refusal refusal, int copies = 1)
     {
         if (sizeBytes <= MemoryBudget.SmallBytes) return null;

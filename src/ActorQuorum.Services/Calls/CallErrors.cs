@@ -13,10 +13,13 @@ internal enum Interruption
     ByLostLeader,
 }
 
-/// <summary>Turns the exception of any call into its status: for general, direct and streamed gRPC calls, and for JSON.</summary>
+/// <summary>
+/// Maps the exception of a failed call to the gRPC status that etcd would return, and logs unexpected exceptions. All gRPC paths and the
+/// JSON gateway use it, so that they report the same errors.
+/// </summary>
 internal sealed class CallErrors(SlowClientGuard clients, ILogger log)
 {
-    /// <summary>Also disconnects a client that has stopped reading.</summary>
+    /// <summary>Returns the error to send for a failed call. If the client has stopped reading, it is also disconnected.</summary>
     public RpcException ToRefusal(Exception error, ClientCall call)
     {
         if (error is StalledClientException stalled)

@@ -4,7 +4,9 @@ using ActorQuorum.Platform.Turns;
 
 namespace ActorQuorum.Server.Calls;
 
-/// <summary>Notes who has sent a call, and when it passed each stage. The logs read it when the call ends.</summary>
+/// <summary>
+/// Records who made a call, its size and when it passed each stage. The slow-request log and the audit log read it when the call ends.
+/// </summary>
 internal sealed class CallTrace(ClientCall call) : Requester
 {
     public override object? Connection => call.Client;
@@ -12,20 +14,22 @@ internal sealed class CallTrace(ClientCall call) : Requester
     /// <summary>The authenticated user, or null.</summary>
     public string? User { get; set; }
 
-    /// <summary>The command or query. Empty if it is large, because its memory is returned before the client has read the answer.</summary>
+    /// <summary>
+    /// The encoded command or query. It is empty for a large command, whose memory is released before the client has read the response.
+    /// </summary>
     public ReadOnlyMemory<byte> Command { get; set; }
 
-    /// <summary>The keys of a large command.</summary>
+    /// <summary>A description of the keys of a large command, kept in place of <see cref="Command"/>.</summary>
     public string? Keys { get; set; }
 
     public int RequestBytes { get; set; }
 
     public int AnswerBytes { get; set; }
 
-    /// <summary>When the whole request had arrived. Zero before that.</summary>
+    /// <summary>The timestamp at which the whole request had arrived, or zero before that.</summary>
     public long ReceivedAt { get; private set; }
 
-    /// <summary>When the answer or the error was known. Zero before that.</summary>
+    /// <summary>The timestamp at which the response or error was known, or zero before that.</summary>
     public long AnsweredAt { get; private set; }
 
     public void OnReceived() => ReceivedAt = Stopwatch.GetTimestamp();

@@ -2,7 +2,10 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Server.Calls;
 
-/// <summary>A connection feature that holds the user name: the common name of the client certificate.</summary>
+/// <summary>
+/// The user name of a connection that authenticated with a TLS client certificate, which is the certificate's common name, as in etcd.
+/// <see cref="CallAccess"/> uses it for calls without a token.
+/// </summary>
 internal sealed record CertificateUser(string Name)
 {
     private const string CommonName = "2.5.4.3";

@@ -6,7 +6,11 @@ using Microsoft.Extensions.Primitives;
 
 namespace ActorQuorum.Server.Calls;
 
-/// <summary>One call, as the services see it. HTTP or the simulator's network supplies the abstract members.</summary>
+/// <summary>
+/// The transport-independent context of one client call, which the etcd services receive as their <see cref="ServerCallContext"/>. It adds
+/// connection details, direct access to the response body, and the call's memory reservation. The Kestrel server and the simulator each
+/// provide a subclass.
+/// </summary>
 internal abstract class ClientCall : ServerCallContext
 {
     private static readonly AuthContext s_anonymous = new(null, []);
@@ -15,26 +19,29 @@ internal abstract class ClientCall : ServerCallContext
     private DateTime _deadline = DateTime.MaxValue;
     private CancellationToken? _cancellation;
 
-    /// <summary>Cancelled when the client has gone, or the server ends the call. It does not include the deadline.</summary>
+    /// <summary>Canceled when the client disconnects or the server terminates the call, but not when the deadline passes.</summary>
     public abstract CancellationToken Aborted { get; set; }
 
-    /// <summary>The body of the response. Services write large answers to it in pieces.</summary>
+    /// <summary>The response body, to which services write large responses in pieces.</summary>
     public abstract PipeWriter Body { get; }
 
-    /// <summary>Null if the connection does not use IP.</summary>
+    /// <summary>The client's endpoint, or null if the connection does not use IP.</summary>
     public abstract IPEndPoint? Client { get; }
 
     /// <summary>Whether the connection comes from the node's own machine.</summary>
     public abstract bool IsLocal { get; }
 
-    /// <summary>Where the call has arrived. Null if the connection does not use IP.</summary>
+    /// <summary>The local endpoint at which the call arrived, or null if the connection does not use IP.</summary>
     public abstract IPEndPoint? Server { get; }
 
     public abstract bool IsTls { get; }
 
     public abstract CertificateUser? Certificate { get; }
 
-    /// <summary>Whether the connection has just moved megabytes, and has memory for larger pieces of an answer.</summary>
+    /// <summary>
+    /// Whether the connection has recently transferred megabytes and has memory to spare, so that responses may be written in larger
+    /// pieces.
+    /// </summary>
     public virtual bool IsFast => false;
 
     public CallTrace Trace => field ??= new(this);
@@ -45,19 +52,21 @@ internal abstract class ClientCall : ServerCallContext
     /// <summary>Set for a stream of the JSON gateway.</summary>
     public JsonStream? JsonStream { get; set; }
 
-    /// <summary>The memory of the stream or of a large answer. A client that stops reading loses it.</summary>
+    /// <summary>The memory reserved for the stream or for a large response. It can be reclaimed if the client stops reading.</summary>
     public MemoryReservation? Memory { get; set; }
 
     /// <summary>
-    /// Keeps the call open until the client has read a large response. These bytes follow the message in pieces. They bypass gRPC and the
-    /// JSON formatter, which would copy all of them.
+    /// The remaining bytes of a large response, which are written in pieces after the message and bypass gRPC and the JSON formatter to
+    /// avoid a copy. If this is set, even to an empty value, the call stays open until the client has read the response.
     /// </summary>
     public ReadOnlyMemory<byte>? LongAnswer { get; set; }
 
     /// <summary>Whether the stream was cancelled because the node has no leader.</summary>
     public bool HasLostLeader { get; set; }
 
-    /// <summary>Whether the call was cancelled because the node has withdrawn. It then ends as if the node had stopped.</summary>
+    /// <summary>
+    /// Whether the call was canceled because the node is draining. The client then gets the same error as from a stopped node.
+    /// </summary>
     public bool IsSentAway { get; set; }
 
     /// <summary>Whether the request has reached its handler.</summary>
@@ -92,7 +101,7 @@ internal abstract class ClientCall : ServerCallContext
         set => throw new NotSupportedException();
     }
 
-    /// <summary>The generated services pass each call as its base class.</summary>
+    /// <summary>Recovers the call from the base type that generated service methods receive.</summary>
     public static ClientCall Of(ServerCallContext context) => (ClientCall)context;
 
     public abstract StringValues GetHeader(string name);
@@ -103,17 +112,20 @@ internal abstract class ClientCall : ServerCallContext
     /// <summary>Stops charging the connection for buffers that the call has reserved itself, until the result is disposed.</summary>
     public abstract IDisposable? ExemptBuffers(long sizeBytes);
 
-    /// <summary>Ends the call without a status.</summary>
+    /// <summary>Aborts the call without sending a status.</summary>
     public abstract void Abort();
 
-    /// <summary>Closes the connection after its calls, if the first request to do so was at least this long ago.</summary>
+    /// <summary>
+    /// Asks to close the connection once its calls have finished. The request takes effect only if the first such request was made at least
+    /// <paramref name="after"/> ago.
+    /// </summary>
     public virtual void CloseConnection(TimeSpan after)
     {
     }
 
     /// <summary>Prepares the call for its handler.</summary>
     /// <param name="method">The path of the method.</param>
-    /// <param name="deadline">The client's deadline, or the highest value.</param>
+    /// <param name="deadline">The client's deadline, or <see cref="DateTime.MaxValue"/> if it has none.</param>
     /// <param name="cancellationToken">Combines the deadline and <see cref="Aborted"/>.</param>
     public ClientCall Begin(string method, DateTime deadline, CancellationToken cancellationToken)
     {
@@ -123,7 +135,7 @@ internal abstract class ClientCall : ServerCallContext
         return this;
     }
 
-    /// <summary>Lets this object serve another call.</summary>
+    /// <summary>Clears the state, so that this object can be reused for another call.</summary>
     public void Reset()
     {
         _method = "";

@@ -5,12 +5,19 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Calls;
 
-/// <summary>Refuses a call whose <see cref="ClusterMark.Header"/> names another cluster, before it has any effect.</summary>
+/// <summary>
+/// Rejects a call that is meant for a different cluster, before it has any effect. ActorQuorum's client sends the identity of the cluster
+/// that it expects (cluster ID and bootstrap ID) in the <see cref="ClusterMark.Header"/> header, because an address can be reused by
+/// another cluster.
+/// </summary>
 internal sealed class ClusterRequirement(IQuorumNode node)
 {
     private readonly IServedNode? _served = IServedNode.Of(node);
 
-    /// <summary>A mark without the founding is refused too, so that its client learns the whole mark.</summary>
+    /// <summary>
+    /// Whether the header names another cluster. A header that lacks the bootstrap ID is rejected too, so that its client fetches the
+    /// complete identity.
+    /// </summary>
     public bool ShouldReject(ClientCall call)
     {
         var header = call.GetHeader(ClusterMark.Header);

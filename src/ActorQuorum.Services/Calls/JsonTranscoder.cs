@@ -9,12 +9,13 @@ using Google.Protobuf.Reflection;
 namespace ActorQuorum.Server.Calls;
 
 /// <summary>
-/// Converts an encoded message of the store to the gateway's JSON, a piece at a time. Parsing and formatting the whole message would take
-/// several times its size. The message must be well-formed, with the items of each list together.
+/// Converts a protobuf-encoded store response directly to the JSON gateway's format, in pieces of bounded size, because parsing and
+/// formatting a large response would take several times its size. The input must be well-formed, with the items of each repeated field
+/// adjacent.
 /// </summary>
 internal sealed class JsonTranscoder(MessageDescriptor type)
 {
-    // Room for one field's name and number, and for closing the deepest txn.
+    // Extra buffer space for one field's name and numeric value, and for the closing brackets of the deepest transaction.
     private const int SlackBytes = 4 << 10;
     private const int NoValue = -1;
 
@@ -27,10 +28,10 @@ internal sealed class JsonTranscoder(MessageDescriptor type)
     /// <summary>The length of the text that <see cref="End"/> writes.</summary>
     public int EndBytes => _scopes.Peek().Ending.Length;
 
-    /// <summary>Writes about <paramref name="maxBytes"/> of text. The caller need not keep the fields in memory between calls.</summary>
-    /// <param name="fields">Complete fields of the message. When they are done, the next call can pass further ones.</param>
-    /// <param name="offset">Where the previous call for these fields has stopped. It is advanced.</param>
-    /// <param name="destination">Receives the text. Null only measures it.</param>
+    /// <summary>Writes the next piece of about <paramref name="maxBytes"/> of JSON.</summary>
+    /// <param name="fields">Complete encoded fields of the message. Once they are consumed, the next call may pass further fields.</param>
+    /// <param name="offset">The position in <paramref name="fields"/>, which is advanced past what was converted.</param>
+    /// <param name="destination">Receives the JSON, or null to only measure it.</param>
     /// <param name="maxBytes">The length of text at which to stop.</param>
     /// <returns>The length of the text.</returns>
     public int Write(ReadOnlySpan<byte> fields, ref int offset, IBufferWriter<byte>? destination, int maxBytes)
@@ -94,7 +95,7 @@ internal sealed class JsonTranscoder(MessageDescriptor type)
 
     private void AddValue(ReadOnlySpan<byte> fields, ref int offset, int maxBytes)
     {
-        // Only a multiple of three bytes needs no padding.
+        // Encode a multiple of three bytes, so that base64 padding appears only at the end of the value.
         var length = Math.Min(_valueEnd - offset, Math.Max(1, (maxBytes - _length) / 4) * 3);
         Base64.EncodeToUtf8(fields.Slice(offset, length), _text.AsSpan(_length), out _, out var written);
         (offset, _length) = (offset + length, _length + written);
@@ -105,7 +106,7 @@ internal sealed class JsonTranscoder(MessageDescriptor type)
 
     private void Add(string text) => _length += Encoding.ASCII.GetBytes(text, _text.AsSpan(_length));
 
-    /// <summary>An open message, which ends at an offset.</summary>
+    /// <summary>A message that is being written, with the input offset at which it ends.</summary>
     private sealed record Scope(MessageDescriptor Type, int End)
     {
         /// <summary>The field that was written last.</summary>

@@ -3,8 +3,8 @@ using ActorQuorum.Node;
 namespace ActorQuorum.Server.Calls;
 
 /// <summary>
-/// Handles etcd's <c>hasleader</c> header, which asks the node to fail a call instead of waiting for a leader. A node that cannot follow
-/// its leader counts as having none, so that its clients move to another member.
+/// Implements etcd's <c>hasleader</c> header (<c>WithRequireLeader</c> in the Go client), which asks the node to fail a call instead of
+/// waiting for a leader. A node that cannot follow its leader counts as having none, so that its clients move to another member.
 /// </summary>
 internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
 {
@@ -16,7 +16,9 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    /// <summary>The call then gets an error that more clients retry.</summary>
+    /// <summary>
+    /// Whether the node is drained, in which case <see cref="WithdrawalGate"/> rejects the call with an error that more clients retry.
+    /// </summary>
     private bool HasWithdrawn => IServedNode.Of(node)?.View?.Withdrawal is not null;
 
     /// <summary>Whether the request must fail because there is no leader.</summary>

@@ -3,13 +3,16 @@ using ActorQuorum.Commands;
 
 namespace ActorQuorum.Server.Calls;
 
-/// <summary>The array that holds a message of the KV service, after its <see cref="Headroom"/>.</summary>
+/// <summary>
+/// Copies a KV service request into an array with free space in front of it (<see cref="Headroom"/>), so that the command's headers can be
+/// prepended later without another copy.
+/// </summary>
 internal static class RequestBuffer
 {
-    /// <summary>A smaller message is cheap to copy, and gets room only for the prefix of a command.</summary>
+    /// <summary>A message below this size is cheap to copy again, so it gets headroom only for the command prefix.</summary>
     private const int LargeBytes = 16 << 10;
 
-    /// <summary>Enough for a number, the longest idempotency key, and a user's name of 128 bytes.</summary>
+    /// <summary>The headroom of a large message: enough for a write number, the longest idempotency key and a 128-byte user name.</summary>
     private const int LargeRoomBytes = 448;
 
     public static byte[] Create(in ReadOnlySequence<byte> message)

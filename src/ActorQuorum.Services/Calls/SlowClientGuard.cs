@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Calls;
 
 /// <summary>
-/// Writes responses at the client's pace. A client that stops reading loses its call: after <see cref="Timeout"/>, or as soon as others
-/// need its memory. That is <see cref="ClientCall.Memory"/>.
+/// Writes responses with backpressure, and disconnects clients that stop reading. A stalled client's call is aborted after
+/// <see cref="Timeout"/>, or earlier if other clients need the memory that it has reserved (<see cref="ClientCall.Memory"/>).
 /// </summary>
 internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
 {
@@ -17,10 +17,10 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
 
     public const int ChunkBytes = 32 << 10;
 
-    /// <summary>A fast client gets this many pieces at a time, because each wait costs two changes of thread.</summary>
+    /// <summary>A fast client gets this many pieces per flush, because each wait costs two thread switches.</summary>
     public const int FastPieces = 16;
 
-    /// <summary>The buffers of such a client.</summary>
+    /// <summary>The buffer size for a fast client.</summary>
     public const int LargeBlockBytes = 64 << 10;
 
     private static readonly TimeSpan s_warningPeriod = TimeSpan.FromMinutes(1);
@@ -29,7 +29,7 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
     /// <summary>How much is written before the server waits for the client. It is less than a chunk if the heap is small.</summary>
     public static int PieceBytes { get; } = HeapAccount.Process.SocketBufferBytes / 2;
 
-    /// <summary>Waits for a flush. Meanwhile, others can reclaim <paramref name="memory"/>.</summary>
+    /// <summary>Waits for a flush, during which the budget may reclaim <paramref name="memory"/> for other clients.</summary>
     /// <exception cref="StalledClientException">The client has stopped reading.</exception>
     public static async ValueTask<FlushResult> WaitAsync(
         ValueTask<FlushResult> flush, MemoryReservation? memory, TimeProvider time, int sizeBytes = 0)
@@ -60,11 +60,11 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
         }
     }
 
-    /// <summary>Writes the rest of an answer, and waits until the client has read nearly all of it, or is disconnected.</summary>
+    /// <summary>Writes the rest of a response, and waits until the client has read nearly all of it or is disconnected.</summary>
     /// <param name="call">The call.</param>
     /// <param name="rest">The bytes to write. If there are none, only what was written before is flushed.</param>
     /// <param name="memory">The reservation for these bytes, if it is not that of the call.</param>
-    /// <returns>False if the client is gone.</returns>
+    /// <returns>False if the client has disconnected.</returns>
     public async ValueTask<bool> WriteAsync(ClientCall call, ReadOnlyMemory<byte> rest, MemoryReservation? memory = null)
     {
         var (writer, aborted) = (call.Body, call.Aborted);

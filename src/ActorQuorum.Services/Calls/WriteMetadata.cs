@@ -4,13 +4,16 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Calls;
 
-/// <summary>Reads the idempotency key and the write number from a call's metadata.</summary>
+/// <summary>
+/// Copies the metadata that deduplicates retried writes from a call's headers into its command: an idempotency key chosen by the
+/// application, and a write number (the sequence number within a client's session).
+/// </summary>
 internal static class WriteMetadata
 {
     private const string GatewayKeyHeader = $"grpc-metadata-{WriteEnvelope.KeyHeader}";
 
-    /// <summary>Adds the call's key and number to a command, in its <see cref="Headroom"/>.</summary>
-    /// <exception cref="RpcException">One of them is invalid.</exception>
+    /// <summary>Prepends the call's idempotency key and write number, if present, to a command, using its <see cref="Headroom"/>.</summary>
+    /// <exception cref="RpcException">The key or the number is invalid.</exception>
     public static ReadOnlyMemory<byte> Wrap(ReadOnlyMemory<byte> command, ServerCallContext context)
     {
         var call = ClientCall.Of(context);

@@ -6,6 +6,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Debug;
 
+/// <summary>
+/// The gRPC service that dumps a node's internal Raft state for troubleshooting: log indexes, follower progress, peer connections and queue
+/// lengths. It is not part of etcd's API.
+/// </summary>
 internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
 {
     public override async Task<DumpResponse> Dump(DumpRequest request, ServerCallContext context)

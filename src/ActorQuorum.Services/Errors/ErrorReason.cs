@@ -4,7 +4,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Errors;
 
-/// <summary>Sends the node's message beside the status, where one of etcd's fixed texts stands for several causes.</summary>
+/// <summary>
+/// Attaches the node's detailed error message to a gRPC error as a trailer. The status text must stay one of etcd's fixed messages, which
+/// clients match on, and these can stand for several causes.
+/// </summary>
 internal static class ErrorReason
 {
     /// <summary>Clients limit the size of trailers, typically to 8 KiB.</summary>

@@ -4,7 +4,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Errors;
 
-/// <summary>The gRPC status of each error. etcd's clients use the code and the text to decide whether to retry.</summary>
+/// <summary>
+/// The gRPC status of each error that the API returns. Codes and texts must match etcd's, because its clients use both to decide whether to
+/// retry.
+/// </summary>
 internal static class ErrorTable
 {
     public static Status TooLarge => new(StatusCode.InvalidArgument, "etcdserver: request is too large");
@@ -69,8 +72,8 @@ internal static class ErrorTable
     };
 
     /// <summary>
-    /// Rewords a temporary failure of a login or a new stream, so that etcd's Go client keeps its watches and retries. It ends them
-    /// after code 8, after a stream fails with "no leader", and after a login fails with any of etcd's own messages.
+    /// Rewords a temporary failure of a login or a new stream, so that etcd's Go client retries. That client would cancel its watches after
+    /// RESOURCE_EXHAUSTED, after a stream fails with "no leader", and after a login fails with any of etcd's own messages.
     /// </summary>
     public static Status TryAgain(Status cause) =>
         new(StatusCode.Unavailable, $"actorquorum: try again: {cause.Detail[(cause.Detail.IndexOf(' ', StringComparison.Ordinal) + 1)..]}");
@@ -82,7 +85,7 @@ internal static class ErrorTable
 
     public static RpcException ToException(this Refusal refusal) => new Status((StatusCode)refusal.Code, refusal.Error).ToException();
 
-    /// <exception cref="RpcException">The store refused the command.</exception>
+    /// <exception cref="RpcException">The store rejected the command.</exception>
     public static CommandResult OrThrow(this CommandResult result) =>
         result.IsSuccess ? result : throw new Status((StatusCode)result.Code, result.Error ?? "").ToException();
 }

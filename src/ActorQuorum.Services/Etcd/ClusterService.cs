@@ -11,8 +11,8 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Etcd;
 
 /// <summary>
-/// etcd's Cluster service. <paramref name="isTls"/> selects the scheme of client URLs. If it is null, the scheme of the current
-/// request is used.
+/// Implements etcd's Cluster service, which lists, adds, removes, updates and promotes members. <paramref name="isTls"/> selects the scheme
+/// of client URLs, and if it is null, the scheme of the current request is used.
 /// </summary>
 internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? isTls = false) : Cluster.ClusterBase
 {
@@ -32,7 +32,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
         var status = node.Status;
         var response = new MemberListResponse { Header = Header, Members = { ToWire(status.Members, context) } };
 
-        // JSON stays as in etcd, because some of its readers reject unknown fields.
+        // Omit ActorQuorum's extra fields from JSON, because some etcd clients reject unknown fields.
         if (ClientCall.Of(context).IsJson) return response;
         response.FeatureLevel = (uint)status.FeatureLevel;
         response.Founding = IServedNode.Of(node)?.View?.Core.Founding ?? 0;

@@ -1,5 +1,6 @@
 namespace ActorQuorum.Server.Etcd;
 
+/// <summary>The etcd versions that the server reports to clients.</summary>
 internal static class EtcdVersion
 {
     /// <summary>The version of etcd's API, not of ActorQuorum. Clients use it to decide which requests they can send.</summary>

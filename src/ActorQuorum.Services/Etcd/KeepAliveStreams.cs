@@ -9,21 +9,23 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Etcd;
 
 /// <summary>
-/// Forwards the keep-alives of a stream concurrently, because a client renews all its leases on one stream. Responses are sent in request
-/// order.
+/// Serves LeaseKeepAlive streams for <see cref="LeaseService"/>. Renewals are pipelined, because a client renews all its leases on one
+/// stream, and responses are sent in request order.
 /// </summary>
-/// <param name="spare">The memory for streams with many unanswered keep-alives.</param>
-/// <param name="maxRenewals">How many keep-alives of all streams the node gets at once, so that they cannot crowd out other calls.</param>
-/// <param name="clients">Ends the stream of a client that does not read.</param>
-/// <param name="withdrawal">Ends the stream when the node withdraws.</param>
+/// <param name="spare">The memory budget for streams with many pending renewals.</param>
+/// <param name="maxRenewals">The limit on concurrent renewals across all streams, so that they cannot crowd out other calls.</param>
+/// <param name="clients">Aborts the stream of a client that does not read.</param>
+/// <param name="withdrawal">Cancels the stream when the node drains.</param>
 #pragma warning disable CA1001 // A SemaphoreSlim needs no disposal unless its wait handle is used.
 internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, SlowClientGuard clients, WithdrawalGate withdrawal)
 #pragma warning restore CA1001
 {
-    /// <summary>The maximum number of unanswered keep-alives per stream. At this limit, no further requests are read.</summary>
+    /// <summary>The maximum number of pending renewals per stream. At this limit, no further requests are read.</summary>
     private const int MaxPending = 1024;
 
-    /// <summary>This many are part of the stream's own memory.</summary>
+    /// <summary>
+    /// The number of pending renewals that the stream's fixed memory covers. Further ones are charged to the spare budget.
+    /// </summary>
     private const int MinPending = 8;
 
     private const int KeepAliveBytes = 512;

@@ -6,8 +6,8 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Etcd;
 
 /// <summary>
-/// A response from the store: a header, followed by the already encoded payload. The marshaller writes only the first
-/// <c>WrittenBytes</c> of the payload. The rest is sent as a <see cref="ClientCall.LongAnswer"/>.
+/// A KV service response: a header, followed by the payload that the store has already encoded. The marshaller writes only the first
+/// <c>WrittenBytes</c> of the payload, and the rest is sent as a <see cref="ClientCall.LongAnswer"/>.
 /// </summary>
 internal sealed record StoreAnswer(AnswerHeader Header, ReadOnlyMemory<byte> Payload, int WrittenBytes);
 
@@ -22,7 +22,7 @@ internal abstract class KeyValueBase
     private static readonly Marshaller<byte[]> s_requests = new(static (_, _) => throw new NotSupportedException(), ReadRequest);
     private static readonly Marshaller<StoreAnswer> s_answers = new(WriteAnswer, static _ => throw new NotSupportedException());
 
-    /// <summary>Each method has the name of its kind of command.</summary>
+    /// <summary>The service's methods, whose gRPC names equal these enum names.</summary>
     private static readonly CommandKind[] s_methods =
         [CommandKind.Range, CommandKind.Put, CommandKind.DeleteRange, CommandKind.Txn, CommandKind.Compact];
 
@@ -34,7 +34,7 @@ internal abstract class KeyValueBase
                 (byte[] request, ServerCallContext context) => service.CallAsync(kind, request, context));
     }
 
-    /// <summary>Returns null for a method of another service.</summary>
+    /// <summary>Returns the command kind of a KV method, or null for a method of another service.</summary>
     public static CommandKind? GetKind(IMethod method) => method.ServiceName == Service ? Enum.Parse<CommandKind>(method.Name) : null;
 
     protected abstract Task<StoreAnswer> CallAsync(CommandKind kind, byte[] message, ServerCallContext context);

@@ -11,7 +11,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
 
-/// <summary>A valid request of the KV service, as the node takes it.</summary>
+/// <summary>A validated KV request, encoded as the command or query that the node executes.</summary>
 /// <param name="Bytes">The command or the query.</param>
 /// <param name="Read">The consistency of a query. Null for a command.</param>
 /// <param name="IsJson">Whether the request came through the JSON gateway.</param>
@@ -22,12 +22,13 @@ internal readonly record struct StoreRequest(ReadOnlyMemory<byte> Bytes, Consist
     public AuditedRemoval? Removal { get; init; }
 }
 
-/// <summary>A <see cref="BulkRemoval"/> and its user.</summary>
+/// <summary>A bulk deletion or compaction (<see cref="BulkRemoval"/>) to record in the audit log, with the user who requested it.</summary>
 internal sealed record AuditedRemoval(AuditEvent Action, string? User);
 
 /// <summary>
-/// etcd's KV service. It validates requests before proposing them, so invalid ones never reach the log. A call has three steps:
-/// <c>Prepare</c>, <see cref="SendAsync"/> and <see cref="AnswerAsync"/>. Each throws to refuse the call.
+/// Implements etcd's KV service: Range, Put, DeleteRange, Txn and Compact. A call has three steps, which the fast paths also invoke
+/// directly: <c>Prepare</c> validates the request, so that invalid ones never reach the Raft log; <see cref="SendAsync"/> submits it to the
+/// node; and <see cref="AnswerAsync"/> builds the response. Each step throws to reject the call.
 /// </summary>
 internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, AnswerMemory memory, AuditLog audit)
     : KeyValueBase
@@ -36,6 +37,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
 
     public int MaxTxnOperations { get; init; } = TxnFields.OperationLimit;
 
+    /// <summary>Validates a request, and adds the caller's identity and the deduplication metadata.</summary>
     /// <param name="kind">The method.</param>
     /// <param name="request">The client's message in a <see cref="RequestBuffer"/>, which can be prepared only once.</param>
     /// <param name="call">The call.</param>
@@ -54,7 +56,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         };
     }
 
-    /// <summary>Prepares a call of a stream, whose metadata does not apply to it.</summary>
+    /// <summary>Validates a request that arrived on a multiplexed stream, whose headers do not apply to the individual calls.</summary>
     public StoreRequest Prepare(CommandKind kind, byte[] request, in Caller caller)
     {
         var message = RequestBuffer.GetMessage(request);
@@ -71,13 +73,15 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
             return _batched?.QueryInBatchAsync(request.Bytes, read, request.Requester, cancellationToken)
                 ?? new(node.QueryAsync(request.Bytes, read, cancellationToken));
 
-        // A write can have a very large response. Converting it to JSON would delay the rest of the batch.
+        // Keep JSON writes out of the completion batch, because converting a very large response would delay the other calls in it.
         return _batched is null || request.IsJson
             ? new(node.ProposeAsync(request.Bytes, cancellationToken))
             : _batched.ProposeInBatchAsync(request.Bytes, cancellationToken);
     }
 
-    /// <summary>Completes at once, unless a query must wait for memory and run again.</summary>
+    /// <summary>
+    /// Builds the response and reserves its memory. It completes synchronously, unless a query must wait for memory and be retried.
+    /// </summary>
     public ValueTask<StoreAnswer> AnswerAsync(
         in StoreRequest request, CommandResult result, ClientCall call, CancellationToken cancellationToken) =>
         TryAnswer(request, result, call) is { } answer ? new(answer) : RepeatAsync(request, call, cancellationToken);
@@ -165,7 +169,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         throw Refusal.NoMemory.ToException();
     }
 
-    /// <summary>Returns null if there is no memory for the answer to a query now.</summary>
+    /// <summary>Builds the response, or returns null if there is currently no memory for a query's result.</summary>
     private StoreAnswer? TryAnswer(in StoreRequest request, CommandResult result, ClientCall call)
     {
         if (request.Read is not null && result.Error == Refusal.NoMemory.Error) return null;
@@ -178,7 +182,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
             return refusal == Refusal.NoMemory ? null : throw refusal.ToException();
         }
 
-        // gRPC announces the length of the whole message. The gateway parses only what is written here.
+        // gRPC needs the whole payload to announce its length, whereas the JSON gateway parses only the part that is written here.
         return new(CreateHeader(result), request.IsJson ? payload[..writtenBytes] : payload, writtenBytes);
     }
 }

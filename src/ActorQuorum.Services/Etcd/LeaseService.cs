@@ -12,7 +12,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
 
-/// <summary>etcd's Lease service.</summary>
+/// <summary>
+/// Implements etcd's Lease service. Grants and revocations go through the Raft log, while keep-alives and TTL queries are forwarded to the
+/// leader, which tracks expiry.
+/// </summary>
 internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMemory memory, KeepAliveStreams keepAlives)
     : Wire.Lease.LeaseBase
 {
@@ -38,7 +41,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         ServerCallContext context) =>
         keepAlives.ServeAsync(requestStream, responseStream, context, (id, token) => KeepAliveAsync(id, access.GetCaller(context), token));
 
-    /// <summary>Renews a lease outside a stream. Returns null if the renewal would have to wait for others.</summary>
+    /// <summary>Renews a lease for the keep-alive fast path. Returns null if the limit on concurrent renewals is reached.</summary>
     public Task<LeaseKeepAliveResponse>? TryKeepAlive(long lease, ClientCall call, CancellationToken cancellationToken) =>
         keepAlives.TryRenew((id, token) => KeepAliveAsync(id, access.GetCaller(call), token), lease, cancellationToken);
 
@@ -50,7 +53,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         access.CheckUser(caller);
         var time = await QueryAsync(LeaseRequests.TimeToLive(request.ID, caller), context.CancellationToken);
 
-        // The node may have learned of the users while it waited for a leader.
+        // Check again, because the node may have learned that authentication is enabled while it waited for a leader.
         access.CheckUser(caller);
         var keys = time is not null && request.Keys
             ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
@@ -76,7 +79,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     /// <summary>Renews a lease. As in etcd, the response has a TTL of zero if the lease does not exist.</summary>
     private async Task<LeaseKeepAliveResponse> KeepAliveAsync(long id, Caller caller, CancellationToken cancellationToken)
     {
-        // This question changes nothing, and waits for the leader, which tells whether there are users.
+        // A starting node first sends a harmless query, which waits for the leader, so that it knows whether authentication is enabled.
         if (access.MayLackUsers) await QueryAsync(LeaseRequests.TimeToLive(id, caller), cancellationToken);
 
         // The leader renews a lease without checking permissions, so this node checks them first.

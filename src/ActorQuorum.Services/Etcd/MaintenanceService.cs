@@ -12,7 +12,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
 
-/// <summary>etcd's Maintenance service.</summary>
+/// <summary>Implements etcd's Maintenance service: member status, alarms, hashes, snapshots for backups, and leadership transfer.</summary>
 internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, TimeProvider time) : Maintenance.MaintenanceBase
 {
     private static readonly TimeSpan s_transferTimeout = TimeSpan.FromSeconds(5);
@@ -37,7 +37,9 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
     public override Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context) =>
         Task.FromResult(new DefragmentResponse());
 
-    /// <summary>No version of etcd can open a node's data, so every target is invalid, and there is never a job to cancel.</summary>
+    /// <summary>
+    /// Rejects every downgrade, because no version of etcd can open a node's data. A cancel request succeeds and does nothing.
+    /// </summary>
     public override Task<DowngradeResponse> Downgrade(DowngradeRequest request, ServerCallContext context)
     {
         if (request.Action == DowngradeRequest.Types.DowngradeAction.Cancel)
@@ -63,7 +65,7 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
         return response;
     }
 
-    /// <summary>Hands the leadership to another member. Only the leader can do this.</summary>
+    /// <summary>Transfers leadership to another member. The call must be made to the leader.</summary>
     public override async Task<MoveLeaderResponse> MoveLeader(MoveLeaderRequest request, ServerCallContext context)
     {
         var status = node.Status;
@@ -97,14 +99,16 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
 
         var users = access.State;
 
-        // A member that has applied its log still gives what it has, because that may be all that is left.
+        // A node that is still starting must catch up first. Any other node tries to, but exports its state even if that fails, because it
+        // may be the only copy left.
         if (source.View is { IsCatchingUp: true } view && (!view.HasNothingToApply || access.MayHaveMissedAuth))
             await WaitForStartAsync(context.CancellationToken);
         else
             await ReadProbe.IsUpToDateAsync(node, s_catchUpTimeout, time, context.CancellationToken);
         using var export = await source.ExportAsync(context.CancellationToken);
 
-        // The snapshot can be newer than the users who admitted the call. But a long export may outlast its token.
+        // Authorize again if the users have changed meanwhile. Do not do so otherwise, because a long export may outlast the caller's
+        // token.
         if (access.State != users) access.Check(request, context);
         try
         {
@@ -150,7 +154,7 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
             response.Errors.Add(ErrorTable.NoLeader.Detail);
         }
 
-        // Tools take any error as a sign that the member is unusable, so warnings are no errors.
+        // Report warnings only as problems, because tools treat any entry in Errors as a sign that the member is unusable.
         var errors = status.GetOwnProblems().Where(problem => !problem.IsWarning).Select(problem => problem.ToString());
         response.Errors.Add(errors.Prepend(status.GetProblem()).OfType<string>().Distinct().Select(error => $"actorquorum: {error}"));
         response.Problems.Add(status.Problems.Select(problem => new StatusProblem
@@ -168,7 +172,10 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
         return response;
     }
 
-    /// <summary>A node replays its log only under a leader. Until then, a backup would even lack writes that are on its own disk.</summary>
+    /// <summary>
+    /// Waits until a starting node has caught up. A node replays its log only once it has a leader, so an earlier backup would lack even
+    /// writes that are on its own disk.
+    /// </summary>
     private async Task WaitForStartAsync(CancellationToken cancellationToken)
     {
         try

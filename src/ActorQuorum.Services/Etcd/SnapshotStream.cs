@@ -7,7 +7,8 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Etcd;
 
 /// <summary>
-/// Sends the answer of Maintenance/Snapshot. As in etcd, the last 32 bytes are the SHA-256 hash of all bytes before them.
+/// Streams a backup to the client in chunks, for <see cref="MaintenanceService.Snapshot"/>. As in etcd, the last 32 bytes are the SHA-256
+/// hash of all bytes before them.
 /// </summary>
 internal static class SnapshotStream
 {
@@ -57,7 +58,7 @@ internal static class SnapshotStream
                 throw;
             }
 
-            // The next read can be slow, which is not the client's fault.
+            // Pause the timeout during the next disk read, so that a slow disk is not blamed on the client.
             stalled.CancelAfter(Timeout.InfiniteTimeSpan);
         }
     }

@@ -14,12 +14,16 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
 
-/// <summary>Opens write sessions, changes journals, and calls processors. This service is not part of etcd's API.</summary>
+/// <summary>
+/// The gRPC service for writes that etcd's API lacks: it opens write sessions (which deduplicate retries), executes the Akka.Persistence
+/// journal's commands, and calls processors (user-defined command handlers that run on the leader).
+/// </summary>
 internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMemory memory) : Wire.Writes.WritesBase
 {
     public override async Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context)
     {
-        // A node that has just started does not know the cluster's level yet.
+        // A node that has just started may not know the cluster's feature level yet, so catch up before reporting that sessions are
+        // unsupported.
         if (node.Status.FeatureLevel is >= FeatureLevel.Initial and < FeatureLevel.WriteSessions)
             await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
         var status = node.Status;
@@ -58,7 +62,7 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMe
 
     public override async Task<ProcessResponse> Process(ProcessRequest request, ServerCallContext context)
     {
-        // Check before the leader does, whose error would tell a stranger which processors exist.
+        // Authorize here first, because the leader's error would reveal to an unauthorized caller which processors exist.
         var caller = access.GetCaller(context);
         CallAccess.ThrowIf(AccessRules.CheckRoot(access.State, caller));
         var command = WriteMetadata.Wrap(Command.Encode(CommandKind.Process, request, caller), context);

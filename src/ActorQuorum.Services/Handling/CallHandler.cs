@@ -7,11 +7,17 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Handling;
 
-/// <summary>Takes a call from any transport to its service. It authorizes and records it, and gives each failure a status.</summary>
+/// <summary>
+/// The interceptor around every service method, shared by gRPC, the JSON gateway and the simulator. It rejects calls while the node is
+/// drained, authorizes them, delays them while the node starts, writes the audit log, and maps exceptions to gRPC statuses.
+/// </summary>
 internal sealed class CallHandler(
     CallAccess access, StartupGate startup, LeaderRequirement leader, WithdrawalGate withdrawal, CallErrors errors, AuditLog audit)
 {
-    /// <summary>Delays a call that a starting node might reject. Returns an error if the call still lacks a leader.</summary>
+    /// <summary>
+    /// Waits briefly for a starting node before a call that it might otherwise reject. Returns an error if the call requires a leader and
+    /// there is still none.
+    /// </summary>
     public async Task<Status> WaitForStartAsync(ClientCall call, IMethod method)
     {
         if (leader.ShouldReject(call) || (startup.IsReplaying && CallAccess.IsDataCall(method.FullName)))
@@ -63,7 +69,7 @@ internal sealed class CallHandler(
         where TRequest : class
         where TResponse : class => HandleStreamAsync(request: null, call, () => service(requests, answers, call));
 
-    /// <summary>Returns the status of a failed call, and records it.</summary>
+    /// <summary>Maps the exception of a failed call to its gRPC error, and reports the failure to the audit log.</summary>
     public RpcException Refuse(Exception error, object? request, ClientCall call)
     {
         var refusal = errors.ToRefusal(error, call);
@@ -84,7 +90,7 @@ internal sealed class CallHandler(
             await serve();
             if (action is not null) audit.OnSuccess(action, call);
 
-            // A service can return normally after its cancellation.
+            // A service may return normally after it was canceled, so report the reason here.
             if (call.IsSentAway) throw ErrorTable.ToStatus(QuorumError.Stopped).ToException();
             if (call.HasLostLeader) throw ErrorTable.NoLeader.ToException();
         }

@@ -10,16 +10,17 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Handling;
 
 /// <summary>
-/// Sends clients to the other members while this one has withdrawn, or was removed. It refuses their new calls, ends their long ones, and
-/// closes their connections. The port stays open, because operators and probes need it.
+/// Moves clients to other members while this member is drained (it is unhealthy and has stopped serving data) or removed. It rejects new
+/// data calls with a retryable error, cancels streams and lock waits, and closes their connections. The port stays open, because operators
+/// and probes need it.
 /// </summary>
 internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDisposable
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// etcd's Go client reconnects at once, and sends calls to all its endpoints in turn. It repeats a write at the next one only after
-    /// this text, which says that nothing was sent (isSafeRetryMutableRPC).
+    /// The error for etcd's Go client, which reconnects immediately and sends calls round-robin to all endpoints. It retries a write on the
+    /// next endpoint only after this exact text, which means that nothing was sent (isSafeRetryMutableRPC).
     /// </summary>
     private static readonly Status s_notSent = new(StatusCode.Unavailable, "there is no connection available");
 
@@ -45,7 +46,8 @@ internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDis
 
         if (!CallAccess.IsDataCall(call.Method) && !(isGo && NeedsOtherMember(call))) return;
 
-        // Otherwise the Go client would make a handshake for every third call.
+        // Close a Go client's connection only after a delay, because it reconnects immediately and would otherwise handshake for every
+        // third call.
         call.CloseConnection(after: isGo ? s_period : TimeSpan.Zero);
         if (isGo) throw s_notSent.ToException();
         var status = ErrorTable.ToStatus(cause.Kind == ProblemKind.Removed ? QuorumError.NotAMember : QuorumError.NoLeader);
@@ -53,17 +55,17 @@ internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDis
         throw new RpcException(status, new() { { EtcdErrors.ReasonTrailer, Encoding.UTF8.GetBytes(cause.Description) } }, status.Detail);
     }
 
-    /// <summary>Cancels a stream, or a wait for a lock, within a second of a withdrawal. Dispose the result when the call ends.</summary>
+    /// <summary>Cancels a stream or a lock wait within a second after the node drains. Dispose the result when the call ends.</summary>
     public IDisposable? Supervise(ClientCall call)
     {
-        // A stream of keep-alives needs a source of its own anyway, and is often opened for a single request.
+        // Keep-alive streams call Link themselves, which saves a second token source on streams that often carry a single request.
         if (!CallAccess.IsDataCall(call.Method) || call.Method == "/etcdserverpb.Lease/LeaseKeepAlive") return null;
         var source = Link(call);
         call.Begin(call.Method, call.Deadline, source.Token);
         return source;
     }
 
-    /// <summary>Returns a source that the call's token and a withdrawal cancel.</summary>
+    /// <summary>Returns a token source that is canceled when the call is canceled or the node drains.</summary>
     public CancellationTokenSource Link(ClientCall call)
     {
         var supervised = new LongCall(this, call);
@@ -84,7 +86,10 @@ internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDis
     private static bool IsGoClient(ClientCall call) =>
         call.GetHeader("user-agent").ToString().Contains("grpc-go/", StringComparison.Ordinal);
 
-    /// <summary>Logins and calls about members need a node that keeps up. Maintenance calls are meant for this one.</summary>
+    /// <summary>
+    /// Whether a non-data call, such as a login or a membership call, must go elsewhere because this node's state is stale. Maintenance
+    /// calls always address this node.
+    /// </summary>
     private bool NeedsOtherMember(ClientCall call) =>
         !call.Method.StartsWith("/etcdserverpb.Maintenance/", StringComparison.Ordinal) && _served!.View!.IsStale;
 
@@ -105,7 +110,7 @@ internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDis
             if (_longCalls.Count > 0) StartTimer();
         }
 
-        // A cancellation can run the rest of the call.
+        // Cancel outside the lock, because a cancellation can run the rest of the call synchronously.
         foreach (var call in ended) call.Cancel();
     }
 

@@ -7,7 +7,11 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Locks;
 
-/// <summary>One call to the Lock or Election service, made with the permissions of the calling user.</summary>
+/// <summary>
+/// The queueing logic that <see cref="LockService"/> and <see cref="ElectionService"/> share, for one call and with the calling user's
+/// permissions. As in etcd, each waiter creates a key under the lock's name, attached to its lease, and the waiter with the oldest key
+/// holds the lock.
+/// </summary>
 internal sealed class CandidateCall(QuorumStore store, ClientCall call, CancellationToken longCallsEnd)
 {
     // The TTL of the lease that is granted if the request specifies none. As in etcd, that lease is never renewed.
@@ -15,7 +19,7 @@ internal sealed class CandidateCall(QuorumStore store, ClientCall call, Cancella
     private static readonly TimeSpan s_leaveTimeout = TimeSpan.FromSeconds(5);
     private readonly CandidateQueue _queue = new(store);
 
-    // Whether the client does not know its lease. It then cannot find its key again.
+    // Whether this call granted the lease itself. The client then does not know the lease, so a retry cannot find the same key.
     private bool _ownsLease;
 
     public QuorumStore Store => store;
@@ -26,14 +30,14 @@ internal sealed class CandidateCall(QuorumStore store, ClientCall call, Cancella
         return _ownsLease ? await store.Leases.GrantAsync(s_defaultLease, cancellationToken: cancellationToken) : lease;
     }
 
-    /// <summary>Adds the client to the queue of candidates. Joining again with the same lease reuses the existing key.</summary>
+    /// <summary>Adds the client to the queue of waiters. Joining again with the same lease reuses the existing key.</summary>
     public Task<JoinedCandidate> JoinAsync(ByteString name, long lease, ByteString value, CancellationToken cancellationToken) =>
         _queue.JoinAsync(name, Candidate.CreateKey(name, lease), lease, value, cancellationToken);
 
     /// <summary>
-    /// Waits until the client is first in the queue. If its lease expires, the call fails with the status
-    /// <paramref name="expired"/>. If the wait fails, the client's key is deleted, unless the node stops or withdraws. A client with
-    /// its own lease then keeps its place when it retries on another member.
+    /// Waits until the client is first in the queue, and fails with <paramref name="expired"/> if its lease expires. A failed wait deletes
+    /// the client's key, unless the node is stopping or draining and the client supplied the lease, so that such a client keeps its
+    /// position when it retries on another member.
     /// </summary>
     /// <returns>The revision at which the client was found to be first.</returns>
     public async Task<long> WaitAsync(JoinedCandidate joined, Status expired, CancellationToken cancellationToken)

@@ -12,7 +12,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Locks;
 
-/// <summary>etcd's Election service.</summary>
+/// <summary>
+/// Implements etcd's Election service, with which applications elect a leader among themselves (unrelated to Raft elections). Each
+/// candidate creates a key under the election's name, and the candidate with the oldest key leads.
+/// </summary>
 /// <remarks>If an election has no candidate, the oldest key below its name is reported as the leader, as in etcd.</remarks>
 internal sealed class ElectionService(
     IQuorumNode node, CallAccess access, AnswerMemory memory, SlowClientGuard clients, Func<ServerCallContext, CandidateCall> createCall)

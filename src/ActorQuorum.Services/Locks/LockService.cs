@@ -7,7 +7,10 @@ using Wire = ActorQuorum.Server.Etcd.Wire.V3Lock;
 
 namespace ActorQuorum.Server.Locks;
 
-/// <summary>etcd's Lock service.</summary>
+/// <summary>
+/// Implements etcd's Lock service. <c>Lock</c> creates a key under the lock's name, attached to a lease, and blocks until that key is the
+/// oldest. <c>Unlock</c> deletes the key.
+/// </summary>
 internal sealed class LockService(IQuorumNode node, Func<ServerCallContext, CandidateCall> createCall) : Wire.Lock.LockBase
 {
     private static readonly Status s_expired = new(StatusCode.Unknown, "mutex: session is expired");

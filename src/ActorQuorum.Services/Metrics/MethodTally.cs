@@ -2,7 +2,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Metrics;
 
-/// <summary>Counts the started calls of one method over one API, and the bytes of their messages. This class is thread-safe.</summary>
+/// <summary>
+/// Thread-safe counters of the calls started and the bytes transferred for one method over one API (gRPC or JSON), which
+/// <see cref="ServerInstruments"/> publishes.
+/// </summary>
 internal sealed class MethodTally(IMethod method)
 {
     private long _started;
@@ -17,7 +20,7 @@ internal sealed class MethodTally(IMethod method)
 
     public long SentBytes => Interlocked.Read(ref _sentBytes);
 
-    /// <summary>Returns true for the first call.</summary>
+    /// <summary>Counts a call, and returns true if it is the method's first.</summary>
     public bool RecordStart() => Interlocked.Increment(ref _started) == 1;
 
     public void RecordReceived(int sizeBytes) => Interlocked.Add(ref _receivedBytes, sizeBytes);

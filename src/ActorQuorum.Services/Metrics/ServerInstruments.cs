@@ -59,15 +59,18 @@ internal sealed class ServerInstruments : IDisposable
     public void ObserveConnections(Func<long> connections) =>
         _meter.CreateObservableGauge("actorquorum.server.connections", connections, "{connection}", "Open client connections.");
 
-    /// <summary>Must be followed by <see cref="RecordCall"/>, because dashboards take the difference as the open streams.</summary>
+    /// <summary>
+    /// Records the start of a call. It must be followed by <see cref="RecordCall"/>, because dashboards compute the open streams as started
+    /// minus completed calls.
+    /// </summary>
     public void RecordStart(MethodTally method)
     {
         if (method.RecordStart()) _methods.Enqueue(method);
     }
 
     /// <summary>
-    /// Unknown methods share one label, because clients could otherwise create unlimited series. The duration of streams is not
-    /// recorded.
+    /// Records a completed call, and its duration unless it is a stream. Unknown methods share one label, because clients could otherwise
+    /// create unlimited series.
     /// </summary>
     public void RecordCall(string api, string? method, StatusCode code, long startedAt, bool isStream = false)
     {

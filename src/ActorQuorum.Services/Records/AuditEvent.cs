@@ -7,12 +7,12 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Server.Records;
 
-/// <summary>A request that the audit log records, whatever its outcome.</summary>
-/// <param name="Action">A published name, such as <c>user-add</c>.</param>
-/// <param name="Subject">The object of the action. It never has a value or a password.</param>
+/// <summary>Describes an administrative request that the <see cref="AuditLog"/> always records, whether it succeeds or fails.</summary>
+/// <param name="Action">The documented name of the action, such as <c>user-add</c>.</param>
+/// <param name="Subject">What the action applies to. It never contains a stored value or a password.</param>
 internal sealed record AuditEvent(string Action, string Subject)
 {
-    /// <summary>Returns null if the request is recorded only when it is denied.</summary>
+    /// <summary>Returns the event for a request, or null if the request is audited only when it is denied.</summary>
     public static AuditEvent? Of(object? request, string method) => request switch
     {
         null or byte[] => null,
@@ -43,7 +43,7 @@ internal sealed record AuditEvent(string Action, string Subject)
         _ => null,
     };
 
-    /// <summary>Says what a successful call has done, if its request alone does not.</summary>
+    /// <summary>Describes the outcome of a successful call, with any details that only the response contains.</summary>
     public static string DescribeOutcome(object? answer) => answer switch
     {
         GiveUpResponse givenUp => $"done for {givenUp.Keys.Count} versions",

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Records;
 
 /// <summary>
-/// Records who has changed users, roles or members, taken a backup or erased data, and who was refused
-/// (docs/operate/audit-log.md). Failures and removals of keys can come in floods, so they are summed up.
+/// Writes the audit log: who changed users, roles or members, took a backup or erased data, and who was denied access
+/// (docs/operate/audit-log.md). Failures and bulk deletions can be very frequent, so they are rate-limited and summarized once a minute.
 /// </summary>
 internal sealed class AuditLog : IDisposable
 {
@@ -27,7 +27,7 @@ internal sealed class AuditLog : IDisposable
     }
 
     /// <summary>
-    /// Whether a status says that the caller may not do something. An expired token is left out, because clients then just log in again.
+    /// Whether a status means that access was denied. An expired token does not count, because clients then simply log in again.
     /// </summary>
     public static bool IsDenial(StatusCode code, string detail) =>
         code == StatusCode.PermissionDenied || detail is EtcdErrors.Denied or EtcdErrors.NoUser;
@@ -35,13 +35,13 @@ internal sealed class AuditLog : IDisposable
     public void OnSuccess(AuditEvent action, ClientCall call, string outcome = "done") =>
         Write(LogLevel.Information, action, outcome, GetUser(call), call.Client);
 
-    /// <summary>Records a failed call, if it was a login, was denied, or is always recorded.</summary>
+    /// <summary>Records a failed call if it was a login, was denied, or is an always-audited <see cref="AuditEvent"/>.</summary>
     /// <param name="request">The message, or null if it is a stream or was not parsed.</param>
     /// <param name="call">The call.</param>
     /// <param name="status">The error.</param>
     public void OnFailure(object? request, ClientCall call, Status status)
     {
-        // Clients test their connections in this way before they log in.
+        // Ignore an anonymous Status call, with which clients test their connection before they log in.
         if (request is StatusRequest && status.Detail == EtcdErrors.NoUser) return;
         if (request is AuthenticateRequest login && status.Detail == EtcdErrors.LoginFailed)
             OnFailure(new("login", $"user {LogText.Quote(login.Name)}"), "wrong user or password", login.Name, call.Client);
@@ -54,7 +54,7 @@ internal sealed class AuditLog : IDisposable
     public void OnDenied(string method, string keys, string? user, IPEndPoint? client) =>
         OnFailure(new("access", $"{LogText.OfMethod(method)} {keys}".TrimEnd()), "denied", user, client);
 
-    /// <summary>Records a token or a certificate that names no user.</summary>
+    /// <summary>Records a token or certificate for a user who does not exist.</summary>
     public void OnUnknownUser(string user, string proof, IPEndPoint? client) =>
         OnFailure(new("login", $"user {LogText.Quote(user)}"), $"its {proof} is for a user who does not exist", user, client);
 
@@ -74,7 +74,9 @@ internal sealed class AuditLog : IDisposable
     private static string GetKind(AuditEvent action, string outcome, string? user, IPEndPoint? client) =>
         $"{action.Action}: {outcome} (user \"{LogText.Escape(user)}\", from {LogText.HostOf(client)})";
 
-    /// <summary>A certificate names its owner even while authentication is off.</summary>
+    /// <summary>
+    /// Returns the authenticated user, or else the certificate's name, which is known even while authentication is disabled.
+    /// </summary>
     private static string? GetUser(ClientCall call) => call.Trace.User ?? call.Certificate?.Name;
 
     private void OnFailure(AuditEvent action, string outcome, string? user, IPEndPoint? client)

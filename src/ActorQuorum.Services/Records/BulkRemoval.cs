@@ -6,7 +6,7 @@ namespace ActorQuorum.Server.Records;
 /// <summary>Recognizes the requests that can remove many keys or versions at once, for the audit log.</summary>
 internal static class BulkRemoval
 {
-    /// <summary>Returns null for any other request.</summary>
+    /// <summary>Returns the audit event for a range delete or a compaction, or null for any other request.</summary>
     public static AuditEvent? Find(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
         CommandKind.DeleteRange when DeleteRangeFields.Read(request, out var delete) is null && !delete.Interval.IsSingle =>
@@ -16,7 +16,7 @@ internal static class BulkRemoval
         _ => null,
     };
 
-    /// <summary>Names the first range that either branch deletes.</summary>
+    /// <summary>Returns the audit event for the first range delete in either branch of a transaction, or null if there is none.</summary>
     public static AuditEvent? Find(TxnFields txn) => txn.IsAlwaysCheap || txn.IsReadOnly || Find(txn.Body) is not { } delete
         ? null
         : new("txn-delete-range", delete.Subject);

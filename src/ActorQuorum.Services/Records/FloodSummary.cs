@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.Server.Records;
 
 /// <summary>
-/// Keeps repeated events from flooding a log. In each minute, a few subjects of each kind get their own line, up to a number of kinds.
-/// The others are counted, and reported when the minute ends.
+/// Rate-limits the audit log and the slow-request log. In each minute, the first ten distinct subjects of each kind of event are logged
+/// individually, and all further events are counted and summarized when the minute ends.
 /// </summary>
 /// <param name="time">The clock.</param>
-/// <param name="maxKinds">The most kinds in one minute. Events of further kinds share one count.</param>
-/// <param name="report">Logs a kind and its count.</param>
+/// <param name="maxKinds">The maximum number of kinds tracked per minute. Events of further kinds share one count.</param>
+/// <param name="report">Logs the summary for a kind, with the number of suppressed events.</param>
 internal sealed class FloodSummary(TimeProvider time, int maxKinds, Action<string, long> report) : IDisposable
 {
     public const string OtherKinds = "other events";
@@ -20,7 +20,7 @@ internal sealed class FloodSummary(TimeProvider time, int maxKinds, Action<strin
     private Dictionary<string, Tally> _kinds = [];
     private ITimer? _timer;
 
-    /// <summary>Returns true if the event gets its own line. Otherwise it is counted.</summary>
+    /// <summary>Returns true if the caller should log the event. Otherwise the event is counted for the summary.</summary>
     public bool Admits(string kind, string subject = "")
     {
         lock (_gate)

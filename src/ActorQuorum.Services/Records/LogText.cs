@@ -11,7 +11,10 @@ using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Server.Records;
 
-/// <summary>Turns a client's names and keys into text that can neither forge a log line nor end its quotes.</summary>
+/// <summary>
+/// Formats client-supplied names, keys and addresses for the audit and slow-request logs. Text is escaped and truncated, so that a client
+/// cannot forge a log line or break out of the quotes.
+/// </summary>
 internal static class LogText
 {
     private const int MaxBytes = 128;
@@ -24,11 +27,11 @@ internal static class LogText
         : keys.IsPrefix ? $"prefix \"{Escape(keys.Start.Span)}\""
         : $"keys from \"{Escape(keys.Start.Span)}\" to \"{Escape(keys.RangeEnd.Span)}\"";
 
-    /// <summary>Returns the inside of the quotes.</summary>
+    /// <summary>Escapes and truncates a name, without adding quotes.</summary>
     public static string Escape(string? name) =>
         name is null ? "" : Escape(Encoding.UTF8.GetBytes(name[..Math.Min(name.Length, MaxBytes + 1)]));
 
-    /// <summary>A client without an IP address uses a Unix socket.</summary>
+    /// <summary>Formats a client's endpoint. A client without an IP address, which uses a Unix socket, is shown as "local".</summary>
     public static string Of(IPEndPoint? client) =>
         client is null ? "local" : new IPEndPoint(Unmap(client.Address), client.Port).ToString();
 
@@ -37,7 +40,10 @@ internal static class LogText
     /// <summary>Shortens <c>/etcdserverpb.KV/Range</c> to <c>KV/Range</c>.</summary>
     public static string OfMethod(string method) => method[(method.LastIndexOf('.') + 1)..];
 
-    /// <summary>Lets the logs name the keys of a call later. A small command is described only if a line needs it.</summary>
+    /// <summary>
+    /// Saves a command's size and keys in the trace for later logging. A small command is kept as it is, and described only if it is
+    /// actually logged.
+    /// </summary>
     public static void Note(ReadOnlyMemory<byte> command, CallTrace trace)
     {
         trace.RequestBytes = command.Length;
@@ -45,7 +51,9 @@ internal static class LogText
         else trace.Keys = DescribeKeys(command);
     }
 
-    /// <summary>Names the keys of a command or query, but no value. It is empty for other kinds, and for a malformed request.</summary>
+    /// <summary>
+    /// Describes the keys of a command or query, never its values. Returns an empty string if it has no keys or is malformed.
+    /// </summary>
     public static string DescribeKeys(ReadOnlyMemory<byte> command) =>
         Command.TryDecode(command, out var kind, out var request) ? DescribeKeys(kind, request) : "";
 

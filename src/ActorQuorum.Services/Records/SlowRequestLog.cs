@@ -7,7 +7,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Records;
 
-/// <summary>Logs slow and very large requests, with their caller, keys and stages (docs/reference/logging.md, "Slow requests").</summary>
+/// <summary>
+/// Logs slow and very large unary requests, with their caller, their keys and the time spent in each stage (docs/reference/logging.md,
+/// "Slow requests").
+/// </summary>
 internal sealed class SlowRequestLog : IDisposable
 {
     private const int MaxKindsPerMinute = 20;
@@ -25,7 +28,7 @@ internal sealed class SlowRequestLog : IDisposable
         _floods = new(time, MaxKindsPerMinute, (kind, count) => log.LogInformation("{Count} more in the last minute: {Kind}", count, kind));
     }
 
-    /// <summary>Whether a unary method can wait without a limit.</summary>
+    /// <summary>Whether a unary method blocks by design, such as a lock wait, so that a long duration is normal.</summary>
     public static bool IsWaitingCall(string method) => method is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";
 
     /// <summary>Call this when a unary call has ended.</summary>
@@ -72,7 +75,9 @@ internal sealed class SlowRequestLog : IDisposable
     private static long Round(TimeSpan time) => Math.Max(0, (long)Math.Round(time.TotalMilliseconds));
 }
 
-/// <summary>A request for the <see cref="SlowRequestLog"/>. The time that no stage has was spent in the cluster.</summary>
+/// <summary>
+/// One entry of the <see cref="SlowRequestLog"/>. Time that is not attributed to a stage is reported as time spent in the cluster.
+/// </summary>
 internal sealed record SlowRequest(string Method, string Keys, string? User, IPEndPoint? Client, StatusCode Code, TimeSpan Total)
 {
     public int RequestBytes { get; init; }

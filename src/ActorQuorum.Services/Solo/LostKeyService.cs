@@ -7,7 +7,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Solo;
 
-/// <summary>Lists and gives up the keys whose values are lost. This service is not part of etcd's API.</summary>
+/// <summary>
+/// The administrative gRPC service for keys whose values are corrupt and cannot be repaired from any member. It lists them, or discards the
+/// selected ones ("gives them up") at the operator's request. It is not part of etcd's API.
+/// </summary>
 internal sealed class LostKeyService(IQuorumNode node) : Wire.LostKeys.LostKeysBase
 {
     public override async Task<GiveUpResponse> GiveUp(GiveUpRequest request, ServerCallContext context)

@@ -4,7 +4,11 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Solo;
 
-/// <summary>Lets the node leave its cluster or delete its data. This service is not part of etcd's API.</summary>
+/// <summary>
+/// The administrative gRPC service behind <c>aq solo</c> and <c>aq reset</c>, which make a running node leave its cluster and continue
+/// alone, or delete its data. A request must name the node's cluster and member IDs, so that it cannot hit the wrong node. It is not part
+/// of etcd's API.
+/// </summary>
 internal sealed class SoloService(IQuorumNode node) : Wire.Solo.SoloBase
 {
     public override Task<SoloResponse> MakeSolo(SoloRequest request, ServerCallContext context) =>

@@ -11,8 +11,9 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Streamed;
 
 /// <summary>
-/// Serves many small calls over one stream (calls.proto). It handles only the ordinary case. Whenever a unary call would wait for the
-/// node's start or be refused a login, the stream ends, and the client sends its calls one by one.
+/// Multiplexes many small calls from ActorQuorum's client over one bidirectional gRPC stream (calls.proto), which avoids the cost of an
+/// HTTP/2 stream per call. It handles only the normal case: when the node is starting, stopping or drained, or the client must log in, it
+/// closes the stream, and the client falls back to unary calls.
 /// </summary>
 internal sealed class CallService(
     StreamedCalls calls, CallAccess access, StartupGate startup, WithdrawalGate withdrawal, MemoryBudget budget, SlowClientGuard clients,
@@ -31,7 +32,8 @@ internal sealed class CallService(
         using var reads = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
         using var abort = context.CancellationToken.UnsafeRegister(static open => ((OpenCalls)open!).Abandon(), open);
 
-        // The reader lends its thread to the actors, which must not see this request's trace and log scopes.
+        // Do not flow the execution context, because actors may run on the reader's thread and must not inherit this request's trace and
+        // log scopes.
         Task reading;
         using (ExecutionContext.SuppressFlow())
             reading = Scheduler.Run(() => ReadAsync(requestStream, open, call, reads.Token));
@@ -57,7 +59,10 @@ internal sealed class CallService(
         await reading;
     }
 
-    /// <summary>Splits the answers, because the <see cref="SlowClientGuard"/> gives a client the same time for each message.</summary>
+    /// <summary>
+    /// Splits a batch of responses into messages of about <paramref name="pieceBytes"/>, because <see cref="SlowClientGuard"/> allows the
+    /// same time for each message regardless of its size.
+    /// </summary>
     public static IEnumerable<AnswerBatch> Split(AnswerBatch batch, int pieceBytes)
     {
         var piece = new AnswerBatch();
@@ -108,7 +113,7 @@ internal sealed class CallService(
         }
     }
 
-    /// <summary>Returns null if the stream must end.</summary>
+    /// <summary>Returns the caller's identity, or null if the stream must close so that the client falls back to unary calls.</summary>
     private Caller? FindCaller(ClientCall call) =>
         stopping.IsCancellationRequested || startup.IsStarting || startup.Progress is not null || access.NeedsLogin(call)
         || access.Cluster.ShouldReject(call) || withdrawal.IsClosed

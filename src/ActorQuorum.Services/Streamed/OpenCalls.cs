@@ -10,17 +10,19 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Streamed;
 
 /// <summary>
-/// The calls of one stream, from their start until their answers are sent. It limits their number and their memory, and ends each at its
-/// deadline. One thread starts calls, another takes the answers, and any thread completes a call.
+/// Tracks the in-flight calls of one multiplexed <see cref="CallService"/> stream, from their start until their responses are sent. It
+/// limits their number and memory, and cancels each at its deadline. A call that does not fit is declined, and the client resends it as a
+/// unary call.
 /// </summary>
+/// <remarks>One thread starts calls, another takes the responses, and any thread may complete a call.</remarks>
 internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget, StreamClient client)
 {
     public const int MaxCalls = 1024;
 
-    /// <summary>Limits the unsent answers to reads. The client repeats a read that does not fit.</summary>
+    /// <summary>The limit on unsent responses to reads. A read that exceeds it is declined.</summary>
     private const int MaxAnswerBytes = 512 << 10;
 
-    /// <summary>The memory of a call besides its request. It includes a short answer.</summary>
+    /// <summary>The memory charged per call in addition to its request, which also covers a short response.</summary>
     private const int CallBytes = 2 << 10;
     private const int ShortAnswerBytes = 512;
 
@@ -31,14 +33,15 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget, Stream
     private TaskCompletionSource? _news;
     private long _lastId;
 
-    // The memory of the unsent answers, and of those that are being sent.
+    // The memory reserved for queued responses, and for those that are being sent.
     private long _unsentBytes;
     private long _sendingBytes;
     private long _longAnswerBytes;
     private bool _isClosed;
     private bool _isAbandoned;
 
-    /// <exception cref="RpcException">The client has broken the rules of calls.proto.</exception>
+    /// <summary>Starts a call, or declines it.</summary>
+    /// <exception cref="RpcException">The client has violated the protocol of calls.proto.</exception>
     public void Start(StreamedCall call, in Caller caller)
     {
         var sizeBytes = CallBytes + call.Request.Length;
@@ -64,7 +67,7 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget, Stream
 
     public void Cancel(long id)
     {
-        // Within the lock, because the source goes to another call after its own has ended.
+        // Cancel inside the lock, because the token source is reused for another call once this call ends.
         lock (_gate) _running.GetValueOrDefault(id)?.Cancel();
     }
 
@@ -79,7 +82,7 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget, Stream
         }
     }
 
-    /// <summary>Cancels all calls, and drops their answers.</summary>
+    /// <summary>Cancels all calls and drops their responses.</summary>
     public void Abandon()
     {
         lock (_gate)
@@ -92,7 +95,10 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget, Stream
         }
     }
 
-    /// <summary>Call this when the previous batch is sent. Returns null after the last answer.</summary>
+    /// <summary>
+    /// Waits for the next batch of responses, or returns null after the last. Call it only once the previous batch has been sent, because
+    /// it releases that batch's memory.
+    /// </summary>
     public async ValueTask<AnswerBatch?> TakeAnswersAsync()
     {
         while (true)
@@ -160,7 +166,7 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget, Stream
 
     private void Notify()
     {
-        // The answers of a batch share a message.
+        // Defer the wake-up until the current thread has finished its batch of completions, so that their responses share one message.
         if (_news is { } news && !ThreadBatch.TryRunAfter(news.SetResult)) news.SetResult();
         _news = null;
     }

@@ -14,7 +14,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Streamed;
 
-/// <summary>Answers one call of a stream as its unary method would, and counts it as a call of that method.</summary>
+/// <summary>
+/// Executes one call from a multiplexed <see cref="CallService"/> stream (Put, DeleteRange, Range or a journal append), with the same
+/// result, metrics and logging as the corresponding unary method.
+/// </summary>
 internal sealed class StreamedCalls(
     KeyValueService keys, ServerInstruments instruments, CallErrors errors, AuditLog audit, SlowRequestLog slow)
 {
@@ -23,7 +26,10 @@ internal sealed class StreamedCalls(
     private readonly MethodTally _range = CreateTally("etcdserverpb.KV", CommandKind.Range);
     private readonly MethodTally _append = CreateTally("actorquorum.v1.Writes", CommandKind.Append);
 
-    /// <summary>A write must have a short answer, because it cannot be declined once it has run.</summary>
+    /// <summary>
+    /// Whether a call can be served on the stream. A write qualifies only if its response is small, because it cannot be declined once it
+    /// has run.
+    /// </summary>
     public static bool CanServe(StreamedCall call) => call.Request.Length <= MemoryBudget.SmallBytes && call.Kind switch
     {
         (int)CommandKind.Put => PutFields.Read(call.Request.Memory, out var put) is null && !put.WantsPrevious,
@@ -33,7 +39,7 @@ internal sealed class StreamedCalls(
         _ => false,
     };
 
-    /// <summary>Never throws.</summary>
+    /// <summary>Executes a call. It never throws, because every error is returned in the response.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<StreamedAnswer> AnswerAsync(
         StreamedCall call, Caller caller, StreamClient client, CancellationToken cancellationToken)
@@ -118,7 +124,8 @@ internal sealed class StreamedCalls(
 
     private StreamedAnswer ToAnswer(CommandKind kind, CommandResult result)
     {
-        // The unary method waits for memory, sends long answers in pieces, and knows what a missing user means on a node that is behind.
+        // Decline, so that the client retries with the unary method, which can wait for memory, send large responses in pieces, and handle
+        // a missing user on a lagging node.
         var isTooLarge = result.Payload.Length > MemoryBudget.SmallBytes || result.Error == Refusal.NoMemory.Error;
         if ((kind == CommandKind.Range && isTooLarge) || result.ErrorCode == ErrorCode.NoUser) return new() { IsDeclined = true };
         if (!result.IsSuccess) return new() { Code = result.Code, Error = result.Error };

@@ -9,34 +9,40 @@ using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>The events of one response.</summary>
+/// <summary>The encoded events of one watch response.</summary>
 /// <param name="Bytes">The events as protobuf fields, or as the JSON that follows the other fields.</param>
 /// <param name="SizeBytes">Their size as protobuf.</param>
 internal sealed record EncodedEvents(EventBuffer Bytes, int SizeBytes);
 
-/// <summary>The next events of a watch, ready to be sent to any client with the same options and position.</summary>
+/// <summary>
+/// A batch of watch events that is read and encoded once, and then sent to every watch with the same options and position.
+/// <see cref="SharedBatches"/> caches these batches.
+/// </summary>
 internal sealed class EncodedBatch : IDisposable
 {
     private const int JsonPieceBytes = 8 << 10;
 
     private readonly List<EncodedEvents> _responses = [];
 
-    /// <summary>None if there are no events, and several if they are fragments.</summary>
+    /// <summary>The responses to send: none if there are no events, and several if the events are split into fragments.</summary>
     public IReadOnlyList<EncodedEvents> Responses => _responses;
 
-    /// <summary>The position of the watch after this batch.</summary>
+    /// <summary>The next revision that the watch must read after this batch.</summary>
     public long Next { get; private set; }
 
     public WatchState State { get; private set; }
 
-    /// <summary>Any head of a response. The JSON of the events is the same after each.</summary>
+    /// <summary>
+    /// A dummy response header (<c>watch_id = 1</c>) that primes the JSON transcoder, because the JSON of the events is the same after any
+    /// header.
+    /// </summary>
     private static ReadOnlySpan<byte> AnyHead => [0x10, 0x01];
 
     /// <summary>Reads and encodes a batch. This can take long, and wait for the disk.</summary>
-    /// <param name="watch">A copy of the watch.</param>
+    /// <param name="watch">A copy of the watch, whose position this method advances.</param>
     /// <param name="isJson">Whether the stream uses the JSON gateway.</param>
     /// <param name="options">The limits, and the memory for the batch.</param>
-    /// <returns>Null if the memory is short, or the events are too large for a response.</returns>
+    /// <returns>The batch, or null if memory is short or the events are too large for a response.</returns>
     public static EncodedBatch? TryRead(StreamWatch watch, bool isJson, WatchServiceOptions options)
     {
         var batch = new EncodedBatch();
@@ -47,7 +53,7 @@ internal sealed class EncodedBatch : IDisposable
         }
         catch (InsufficientMemoryException)
         {
-            // The watch then streams its events by itself.
+            // Return null, so that each watch reads and sends its events separately.
         }
         finally
         {
@@ -83,7 +89,8 @@ internal sealed class EncodedBatch : IDisposable
         State = watch.ReadBatch(changes);
         Next = watch.Changes.Next;
 
-        // A very large revision begins a batch, so that watches share it wherever they come from.
+        // End the batch before a very large revision, so that this revision starts a batch that all watches can share, whatever their
+        // earlier positions.
         if (changes.Count == StreamWatch.MaxListed && changes[0].ModRevision > first)
         {
             Next = changes[0].ModRevision;

@@ -4,7 +4,10 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>Collects encoded events in pooled segments, and charges each segment to a budget.</summary>
+/// <summary>
+/// A growable buffer for the encoded watch events of an <see cref="EncodedBatch"/>. It consists of pooled segments, each of which is
+/// charged to a memory budget.
+/// </summary>
 internal sealed class EventBuffer(MemoryBudget memory) : IBufferWriter<byte>, IDisposable
 {
     private const int FirstSegmentBytes = 4 << 10;
@@ -24,7 +27,7 @@ internal sealed class EventBuffer(MemoryBudget memory) : IBufferWriter<byte>, ID
         Length += count;
     }
 
-    /// <exception cref="InsufficientMemoryException">The budget has no room.</exception>
+    /// <exception cref="InsufficientMemoryException">The budget is exhausted.</exception>
     public Memory<byte> GetMemory(int sizeHint = 0)
     {
         sizeHint = Math.Max(1, sizeHint);

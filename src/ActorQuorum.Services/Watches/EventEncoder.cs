@@ -5,15 +5,15 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>A change, with the previous version if the watch has asked for it.</summary>
+/// <summary>A change to a key, with the key's previous version if the watch requested it (<c>prev_kv</c>).</summary>
 internal readonly record struct WatchEvent(KeyVersion Change, KeyVersion? Previous)
 {
     public int SizeBytes { get; } = (int)EventAnswer.GetSize(Change, Previous);
 }
 
 /// <summary>
-/// Encodes events, so that watches on the same key share the bytes. Recent small events are cached. Large ones are shared only until they
-/// are garbage collected, so they cost no memory while all their watches wait for clients.
+/// Encodes watch events as protobuf, and caches the result so that all watches on a key share the bytes. Small events go into a fixed-size
+/// cache. Large events are only weakly referenced, so that they use no memory while all their watches wait for slow clients.
 /// </summary>
 internal sealed class EventEncoder
 {
@@ -24,8 +24,8 @@ internal sealed class EventEncoder
     private readonly ConditionalWeakTable<KeyVersion, WeakReference<byte[]>> _largeWithPrevious = [];
 
     /// <summary>
-    /// The changes whose values were last found lost in the middle of a response, where no error can be sent. The next attempt reads
-    /// them first.
+    /// The changes whose values turned out to be corrupt in the middle of a response, where no error can be sent. The next attempt reads
+    /// them before it starts a response, so that the client gets the error.
     /// </summary>
     public IReadOnlySet<KeyVersion>? Suspects { get; set; }
 
@@ -34,7 +34,10 @@ internal sealed class EventEncoder
         ? GetTable(item).TryGetValue(item.Change, out var shared) && shared.TryGetTarget(out var field) ? field : null
         : Volatile.Read(ref GetSlot(item)) is { } cached && cached.Event == item ? cached.Field : null;
 
-    /// <summary>Can read the disk. After a cache miss, the result is not shared (see <see cref="DiskReads.TryWithout"/>).</summary>
+    /// <summary>
+    /// Encodes an event, which can read its value from disk. The result is not cached if a value was unavailable because disk reads were
+    /// disallowed (see <see cref="DiskReads.TryWithout"/>).
+    /// </summary>
     public byte[] Encode(in WatchEvent item)
     {
         if (Find(item) is { } found) return found;

@@ -11,9 +11,14 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Watches;
 
 /// <summary>
-/// Sends the events of one stream. It computes the size of a response first, and then loads and writes a piece at a time: a few small
-/// events, or one large one. A response of any size therefore needs little memory, and a waiting stream needs none for its events.
+/// Streams the events of a watch response without holding the whole response in memory. <see cref="WatchDelivery"/> uses it for events that
+/// are not in a shared batch.
 /// </summary>
+/// <remarks>
+/// gRPC needs a message's length first, so it computes the size from the events' metadata, and then loads and writes one piece at a time: a
+/// few small events, or one large event. A response of any size therefore needs little memory, and a stream that waits for its client need
+/// not keep its events loaded.
+/// </remarks>
 internal sealed class EventSender(
     WatchOutput output, EventEncoder encoder, ValueReader reader, WatchServiceOptions options, TimeProvider time, ReadTurn turn)
 {
@@ -28,8 +33,10 @@ internal sealed class EventSender(
     private List<byte[]>? _fields;
     private bool _hasBegun;
 
-    /// <summary>Sends events as one response, or as fragments. It enumerates them more than once.</summary>
-    /// <returns>False if nothing was sent, because memory is short or the events were compacted. Wait, and read them again.</returns>
+    /// <summary>Sends events as one response, or as fragments. The sequence is enumerated more than once.</summary>
+    /// <returns>
+    /// False if nothing was sent because memory is short or the events were compacted. The caller must then wait and read them again.
+    /// </returns>
     /// <exception cref="QuorumException">A response would be too large.</exception>
     public async ValueTask<bool> SendAsync(StreamWatch watch, AnswerHeader header, IEnumerable<WatchEvent> events)
     {
@@ -66,7 +73,8 @@ internal sealed class EventSender(
         }
         catch (Exception failure) when (_hasBegun && failure is ValueUnavailableException or QuorumException)
         {
-            // No status can follow a part of a message. The client resumes its watch, and then learns the cause.
+            // An error status cannot follow a partial message, so abort the stream. The client resumes its watch, and then gets the real
+            // error.
             if (failure is ValueUnavailableException { Problem: ValueProblem.Damaged })
                 encoder.Suspects = _piece.Select(item => item.Change).ToHashSet<KeyVersion>(StoredValue.Identity);
             throw new StalledClientException($"the rest of its events cannot be read: {failure.Message}");
@@ -96,6 +104,9 @@ internal sealed class EventSender(
             + "watch with fragments or without prev_kv, or read the keys again and watch from that read's revision");
     }
 
+    /// <summary>
+    /// Loads the events whose values may be corrupt, so that they fail before the response begins. Returns false if memory is short.
+    /// </summary>
     private async ValueTask<bool> TryCheckAsync(IEnumerable<WatchEvent> events, IReadOnlySet<KeyVersion> suspects)
     {
         foreach (var item in events.Where(item => suspects.Contains(item.Change)))
@@ -108,7 +119,10 @@ internal sealed class EventSender(
         return true;
     }
 
-    /// <summary>A chunk begins with its length, so its events are converted twice. Returns null if memory is short.</summary>
+    /// <summary>
+    /// Computes the JSON length of a response, which an HTTP chunk needs up front, by converting its events an extra time. Returns null if
+    /// memory is short.
+    /// </summary>
     private async ValueTask<WatchAnswer?> TryMeasureJsonAsync(WatchAnswer answer, IEnumerator<WatchEvent> events, int count)
     {
         var json = new JsonTranscoder(WatchResponse.Descriptor);
@@ -125,7 +139,7 @@ internal sealed class EventSender(
         return answer with { JsonBytes = jsonBytes + json.EndBytes };
     }
 
-    /// <summary>Returns false instead of waiting for memory, unless a response has begun.</summary>
+    /// <summary>Loads the current piece. If memory is short, it returns false before a response has begun, and otherwise waits.</summary>
     private async ValueTask<bool> WaitForLoadAsync()
     {
         while (!await TryLoadAsync())
@@ -177,7 +191,10 @@ internal sealed class EventSender(
         return sizeBytes;
     }
 
-    /// <summary>Writes one large event. Without spare memory, it releases the bytes whenever it waits for the client.</summary>
+    /// <summary>
+    /// Writes one large event. If no spare memory is available to keep it, the event is released while waiting for the client, and reloaded
+    /// afterwards.
+    /// </summary>
     private async ValueTask WriteLargeAsync(int sizeBytes)
     {
         var isKept = false;

@@ -6,8 +6,9 @@ using ActorQuorum.StateMachine.Watches;
 namespace ActorQuorum.Server.Watches;
 
 /// <summary>
-/// Reads and encodes a batch of events once for all watches that have the same range, options and position. It serves the batches that
-/// are too long for a shared thread: large revisions, and history. A batch stays for a moment, for the watches that come a little later.
+/// Reads and encodes a batch of events once for all watches with the same range, options and position (request coalescing).
+/// <see cref="WatchDelivery"/> uses it for expensive reads: large revisions, and history for watches that are catching up. Batches are
+/// reference-counted, and stay cached for about a second for watches that arrive later.
 /// </summary>
 internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider time) : IDisposable
 {
@@ -32,11 +33,16 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
         lock (_gate) return _entries.Count > 0 && _entries.ContainsKey(GetKey(hub, watch, isJson));
     }
 
-    /// <summary>Returns the watch's next batch, without moving the watch. Dispose the result once the batch is sent.</summary>
+    /// <summary>
+    /// Returns a handle to the watch's next batch, starting the read if necessary, without advancing the watch. Dispose the handle once the
+    /// batch is sent.
+    /// </summary>
     /// <param name="hub">The store of the watch.</param>
     /// <param name="watch">The watch.</param>
     /// <param name="isJson">Whether its stream uses the JSON gateway.</param>
-    /// <param name="turn">How a new read waits. It cannot be cancelled, because others may have joined it.</param>
+    /// <param name="turn">
+    /// The scheduling options for a new read. Its cancellation token is ignored, because other watches may join the read.
+    /// </param>
     public Use Join(WatchHub hub, StreamWatch watch, bool isJson, ReadTurn turn)
     {
         var key = GetKey(hub, watch, isJson);
@@ -49,7 +55,7 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
                 return new(this, entry);
             }
 
-            // The second user is the read itself.
+            // Start with two references: the caller's and the read's own.
             _entries[key] = entry = new(key) { Users = 2 };
         }
 
@@ -81,7 +87,7 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
         }
         catch (ValueUnavailableException)
         {
-            // A compaction, a merge or damage. Each watch finds out for itself.
+            // The data was compacted, merged or corrupt. Each watch then reads separately and handles the cause itself.
             entry.Batch.SetResult(null);
         }
 #pragma warning disable CA1031 // The watches get the exception.
@@ -91,7 +97,7 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
             entry.Batch.SetException(failure);
         }
 
-        // A watch that asks again must not get a batch that takes it nowhere.
+        // Do not cache a batch that failed or made no progress, or a retrying watch would get it again.
         if (entry.Result is not { State: WatchState.Behind or WatchState.UpToDate } read || read.Next == entry.Key.Next)
         {
             lock (_gate) Unlist(entry);
@@ -115,7 +121,9 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
         }
     }
 
-    /// <summary>Returns true if it has freed a batch.</summary>
+    /// <summary>
+    /// Frees the batches that have been unused for at least <paramref name="minAge"/>, and returns whether there were any.
+    /// </summary>
     private bool DropIdle(TimeSpan minAge)
     {
         lock (_gate)
@@ -141,7 +149,7 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
 
     internal readonly struct Use(SharedBatches owner, Entry entry) : IDisposable
     {
-        /// <summary>Null if the watch must read its events by itself.</summary>
+        /// <summary>The batch, or null if the watch must read its events separately.</summary>
         public Task<EncodedBatch?> Batch => entry.Batch.Task;
 
         public void Dispose() => owner.Leave(entry);

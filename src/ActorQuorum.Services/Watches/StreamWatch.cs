@@ -4,23 +4,31 @@ using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>One watch within a stream. Only the stream's sender task accesses it.</summary>
+/// <summary>
+/// The state of one watch within a <see cref="WatchStream"/>: its options, its position in the MVCC history, and the methods that read its
+/// next batch of changes. Only the stream's sender task accesses it.
+/// </summary>
 internal sealed class StreamWatch(long id)
 {
     public const int MaxChanges = 1000;
 
-    /// <summary>A read on a shared thread never fills the list.</summary>
+    /// <summary>
+    /// The most changes that a batch lists. A full list marks a very large revision, which is read again while it is sent. An inline read
+    /// never reaches this count.
+    /// </summary>
     public const int MaxListed = ReadMeter.SharedSteps + 1;
 
     private const int MaxBatchValueBytes = 1 << 20;
 
-    /// <summary>A watch that is behind encodes this many changes faster into one buffer than into one array each.</summary>
+    /// <summary>
+    /// From this many changes on, a lagging watch uses a shared batch, because encoding into one buffer is faster than one array per event.
+    /// </summary>
     private const int MinSharedChanges = 16;
 
     // Limits the size of a batch, so that the other watches of the stream get their turn.
     private static readonly WatchLimits s_limits = new(MaxChanges, MaxBytes: 64 << 10, MaxListed);
 
-    /// <summary>A batch that is shared is read on another thread, so its fixed cost is higher.</summary>
+    /// <summary>Shared batches are larger, because reading on another thread has a higher fixed cost.</summary>
     private static readonly WatchLimits s_sharedLimits = s_limits with { MaxBytes = 512 << 10 };
 
     public long Id { get; } = id;
@@ -29,7 +37,7 @@ internal sealed class StreamWatch(long id)
 
     public Watch Changes { get; set; } = null!;
 
-    /// <summary>Sends the next events.</summary>
+    /// <summary>The work item, queued on the stream, that sends this watch's next events.</summary>
     public Func<ValueTask> Read { get; set; } = null!;
 
     /// <summary>Whether events include the previous version.</summary>
@@ -51,17 +59,19 @@ internal sealed class StreamWatch(long id)
     /// <summary>Whether the watch has been up to date, and has not begun a <see cref="Hold"/> since.</summary>
     public bool IsLive { get; set; }
 
-    /// <summary>Keeps the history while this watch gets a large revision, and catches up afterwards.</summary>
+    /// <summary>Delays compaction while this watch receives a large revision and then catches up.</summary>
     public IDisposable? Hold { get; set; }
 
-    /// <summary>Returns a watch at the same position, which any one thread can read.</summary>
+    /// <summary>Returns an independent copy at the same position, which another thread can read.</summary>
     public StreamWatch Copy() => new(Id) { Changes = Changes.Copy(), WantsPrevious = WantsPrevious, WantsFragments = WantsFragments };
 
-    /// <summary>Reads a shared batch into an empty list. Of a very large revision, the list gets only the first changes.</summary>
+    /// <summary>
+    /// Reads the changes of a shared batch into an empty list. For a very large revision, the list gets only the first changes.
+    /// </summary>
     public WatchState ReadBatch(List<KeyVersion> changes) =>
         Shorten(changes, Changes.Read(changes, s_sharedLimits.MaxChanges, s_sharedLimits.MaxBytes, s_sharedLimits.MaxListed));
 
-    /// <summary>Like <see cref="ReadBatch"/>. Returns null if the read is long, needs the disk, or has many bytes.</summary>
+    /// <summary>Tries to read a small batch inline. Returns null if the read is long, needs the disk or returns too much data.</summary>
     public WatchState? TryReadAtOnce(List<KeyVersion> changes)
     {
         var first = Changes.Next;
@@ -84,8 +94,8 @@ internal sealed class StreamWatch(long id)
     }
 
     /// <summary>
-    /// Counts previous values too, because they may have to be loaded from the disk. A batch exceeds <see cref="MaxBatchValueBytes"/> or
-    /// fills its list only if it is a single revision.
+    /// Truncates a batch at a revision boundary, so that it exceeds <see cref="MaxBatchValueBytes"/> or fills its list only if it is a
+    /// single revision. Previous values count too, because they may have to be loaded from disk.
     /// </summary>
     private WatchState Shorten(List<KeyVersion> changes, WatchState state)
     {

@@ -6,7 +6,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>etcd's WatchResponse, with pre-encoded events.</summary>
+/// <summary>
+/// etcd's <c>WatchResponse</c> with its own protobuf serializer, so that events can be encoded once and shared between watches, or written
+/// in pieces after the other fields.
+/// </summary>
 internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
 {
     /// <summary>The watch id for responses that belong to no single watch: failed creations and stream-wide progress.</summary>
@@ -14,7 +17,7 @@ internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
 
     public bool IsCreated { get; init; }
 
-    /// <summary>Whether the watch has ended, or could not start.</summary>
+    /// <summary>Whether the watch was canceled, or could not be created.</summary>
     public bool IsCanceled { get; init; }
 
     /// <summary>The store's compacted revision, if the watch was cancelled because its events were compacted.</summary>
@@ -31,7 +34,7 @@ internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
     /// <summary>The size of further events, which the caller writes after <see cref="Write"/>.</summary>
     public int LaterBytes { get; init; }
 
-    /// <summary>The length of the whole response as JSON. It is set only if the response is a chunk of HTTP/1.1.</summary>
+    /// <summary>The length of the whole response as JSON, set only when it is needed for an HTTP/1.1 chunk header.</summary>
     public long JsonBytes { get; init; }
 
     public int SizeBytes

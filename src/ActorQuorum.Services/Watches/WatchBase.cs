@@ -6,13 +6,16 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>Replaces the generated base class of etcd's Watch service, which would encode each event once per watch.</summary>
+/// <summary>
+/// Binds <see cref="WatchService"/> to gRPC with custom marshallers, in place of the generated base class, which would encode each event
+/// again for every watch.
+/// </summary>
 internal abstract class WatchBase
 {
-    // A request has only one field today. The limit leaves room for newer clients.
+    // A valid request has only one field. The limit allows for fields that newer clients may add.
     private const int MaxFields = 8;
 
-    // Unknown fields would take 40 times their size.
+    // Discard unknown fields, which would take 40 times their encoded size in memory.
     private static readonly MessageParser<WatchRequest> s_parser = WatchRequest.Parser.WithDiscardUnknownFields(true);
 
     private static readonly Marshaller<WatchRequest> s_requests = new(

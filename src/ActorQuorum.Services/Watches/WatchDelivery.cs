@@ -5,10 +5,16 @@ using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>Reads the next events of a stream's watches, and sends them (docs/internals/architecture.md, "Serving in turns").</summary>
+/// <summary>
+/// Reads the next batch of events for a watch of a <see cref="WatchStream"/>, and sends it by the cheapest method that applies.
+/// </summary>
 /// <remarks>
-/// A watch that keeps up reads its few changes at once. Any longer batch comes from <see cref="SharedBatches"/>. If that has no memory,
-/// the watch reads the batch by itself, and the <see cref="EventSender"/> loads a piece at a time.
+/// <list type="number">
+/// <item>A watch that keeps up reads its few changes inline.</item>
+/// <item>A longer batch comes from <see cref="SharedBatches"/>, which reads and encodes it once for all similar watches.</item>
+/// <item>If no shared batch is available, for example for lack of memory, the watch reads separately, and <see cref="EventSender"/> loads
+/// one piece at a time.</item>
+/// </list>
 /// </remarks>
 internal sealed class WatchDelivery(
     WatchHub hub, SharedBatches batches, EventSender sender, WatchOutput output, TimeProvider time, ReadTurn turn)
@@ -30,7 +36,8 @@ internal sealed class WatchDelivery(
         var isFarBehind = hub.Source.History.Revision - next > StreamWatch.MaxChanges;
         try
         {
-            // Trying a large revision wastes up to a millisecond of a shared thread, so later watches join its batch directly.
+            // Skip the inline attempt if the batch is known to be long, because a failed attempt wastes up to a millisecond of a shared
+            // thread.
             var isLong = isFarBehind || watch.IsCatchingUp || batches.Has(hub, watch, isJson: output.Gateway is not null);
             var state = !isLong && watch.TryReadAtOnce(_changes) is { } read
                 ? await SendListedAsync(watch, next, read)
@@ -56,7 +63,7 @@ internal sealed class WatchDelivery(
             watch.Hold = hub.Holds.Begin(next - 1, time);
         }
 
-        // A watch that is far behind has many batches to read, so it leaves the first lane to short requests.
+        // A watch that is far behind has many batches to read, so schedule it as a long read, which does not delay short requests.
         var ownTurn = turn with { Steps = isFarBehind ? ReadLanes.ShortSteps + 1 : 0 };
         return watch.Changes.FindEnd() ?? await TrySendSharedAsync(watch, ownTurn)
             ?? await SendListedAsync(watch, next, await watch.ReadBatchAsync(_changes, ownTurn));
@@ -68,7 +75,7 @@ internal sealed class WatchDelivery(
         watch.IsCatchingUp = false;
         using var use = batches.Join(hub, watch, isJson: output.Gateway is not null, ownTurn);
 
-        // The events of the stream's other watches need not wait for this read.
+        // Flush first, so that the events of the stream's other watches do not wait for this read.
         if (!use.Batch.IsCompleted) await output.FlushAsync();
         if (await use.Batch.WaitAsync(turn.CancellationToken) is not { } batch) return null;
         if (watch.Changes.FindEnd() is { } end) return end;
@@ -92,7 +99,7 @@ internal sealed class WatchDelivery(
         CheckAccess?.Invoke(watch);
         if (_changes.Count == 0) return state;
 
-        // The changes of a very large revision are read while they are sent, possibly from index files.
+        // The changes of a very large revision are read while they are sent, possibly from SSTables, so that needs a thread that may block.
         var sending = _changes.Count < StreamWatch.MaxListed ? SendAsync(watch) : SendOnThreadAsync(watch);
         if (await sending) return state;
         watch.Changes.Next = first;

@@ -8,7 +8,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>Writes the responses of a watch stream, as gRPC or JSON. At most about two pieces wait for the client.</summary>
+/// <summary>
+/// Writes the responses of a <see cref="WatchStream"/> to the response body, as gRPC or JSON. It writes in pieces of
+/// <see cref="PieceBytes"/> and flushes between them, so that only about two pieces are buffered for a slow client.
+/// </summary>
 internal sealed class WatchOutput
 {
     private readonly IServerStreamWriter<WatchAnswer> _answers;
@@ -29,10 +32,10 @@ internal sealed class WatchOutput
     /// <summary>Set if the stream uses the JSON gateway.</summary>
     public JsonStream? Gateway { get; init; }
 
-    /// <summary>The memory of the stream, which a client loses if it stalls.</summary>
+    /// <summary>The stream's memory reservation, which can be reclaimed if the client stalls.</summary>
     public MemoryReservation? Memory { get; init; }
 
-    /// <summary>Tells whether the client is fast.</summary>
+    /// <summary>The call, used to find out whether the client is fast enough for larger pieces.</summary>
     public ClientCall? Call { get; init; }
 
     public int PieceBytes { get; init; } = SlowClientGuard.PieceBytes;

@@ -11,7 +11,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>etcd's Watch service.</summary>
+/// <summary>
+/// Implements etcd's Watch service. For each gRPC stream it creates a <see cref="WatchStream"/>, passes it the client's requests, and
+/// supplies the permission checks for its keys.
+/// </summary>
 internal sealed class WatchService(
     IQuorumNode node, CallAccess access, WatchServiceOptions options, SharedBatches batches, AuditLog audit, TimeProvider time)
     : WatchBase
@@ -61,7 +64,7 @@ internal sealed class WatchService(
         }
         catch (RpcException error) when (early.Includes(error.Status))
         {
-            // End the stream instead of the watch, because clients retry a stream.
+            // Fail the whole stream instead of canceling the watch, because clients retry a failed stream.
             throw EarlyRefusals.Starting.ToException();
         }
         catch (RpcException error)
@@ -70,7 +73,7 @@ internal sealed class WatchService(
             if (AuditLog.IsDenial(error.StatusCode, error.Status.Detail))
                 audit.OnDenied(call.Method, LogText.Quote(keys), call.Trace.User, call.Client);
 
-            // The refusal ends the watch, but not the stream.
+            // The rejection cancels only this watch, not the stream.
             return WatchStream.ToReason(error);
         }
     }

@@ -2,6 +2,7 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.Server.Watches;
 
+/// <summary>The limits and memory budgets of the <see cref="WatchService"/>.</summary>
 internal sealed record WatchServiceOptions
 {
     /// <summary>How often a watch without events gets a progress notification, as in etcd.</summary>
@@ -16,6 +17,7 @@ internal sealed record WatchServiceOptions
     /// <summary>The size of a response must fit into an <see cref="int"/>.</summary>
     public int MaxResponseBytes { get; init; } = 2000 << 20;
 
+    /// <summary>The maximum number of watches per stream.</summary>
     public int MaxWatches { get; init; } = 100_000;
 
     /// <summary>The memory for large events while they are loaded.</summary>
@@ -24,5 +26,6 @@ internal sealed record WatchServiceOptions
     /// <summary>The memory for keeping large events and shared batches while clients read them.</summary>
     public MemoryBudget SpareMemory { get; init; } = MemoryBudget.Unlimited;
 
+    /// <summary>The memory for the watches themselves, excluding their events.</summary>
     public MemoryBudget WatchMemory { get; init; } = MemoryBudget.Unlimited;
 }

@@ -12,14 +12,15 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Watches;
 
 /// <summary>
-/// The watches of one stream. One task receives requests, and another sends responses. The sender reads changes from the store only
-/// as fast as the client consumes them, so nothing piles up for a slow client.
+/// Serves the watches of one etcd Watch stream: creation, cancellation, events and progress notifications. One task queues the client's
+/// requests, and a single sender task does all other work. The sender pulls changes from the store only as fast as the client reads them,
+/// so no events are queued for a slow client.
 /// </summary>
 internal sealed class WatchStream : IDisposable
 {
     private const int MaxQueuedRequests = 16;
 
-    // A larger request is the only one in the queue.
+    // A larger request takes all queue slots, which bounds the queue's memory.
     private const int SmallRequestBytes = 512;
     private const int MaxEndedIds = 128;
 
@@ -37,7 +38,10 @@ internal sealed class WatchStream : IDisposable
     private readonly Dictionary<long, StreamWatch> _watches = [];
     private readonly List<ITimer> _timers = [];
 
-    /// <summary>The last watches that this node has ended. As in etcd, a client that cancels one still gets an answer.</summary>
+    /// <summary>
+    /// The IDs of the watches that the server canceled most recently. As in etcd, a client that then cancels one of them still gets a
+    /// response.
+    /// </summary>
     private readonly List<long> _endedIds = [];
 
     /// <summary>
@@ -52,8 +56,8 @@ internal sealed class WatchStream : IDisposable
     private bool _isProgressRequested;
 
     /// <summary>
-    /// The lowest revision that a progress response may report: the highest one in a response or at a progress request so far. Clients
-    /// resume their watches after the reported revision, so a lower one would repeat events.
+    /// The lowest revision that a progress response may report: the highest revision so far in any response or at any progress request.
+    /// Clients resume their watches after the reported revision, so a lower one would cause duplicate events.
     /// </summary>
     private long _minProgress;
 
@@ -70,7 +74,9 @@ internal sealed class WatchStream : IDisposable
 
     public Requester? Requester { get; init; }
 
-    /// <summary>etcd's Go client compares this whole text to decide whether to log in again.</summary>
+    /// <summary>
+    /// Formats a cancel reason exactly as etcd does, because its Go client compares the whole text to decide whether to log in again.
+    /// </summary>
     public static string ToReason(RpcException error) => $"rpc error: code = {error.StatusCode} desc = {error.Status.Detail}";
 
     /// <summary>Queues a request. Waits if the client is not reading the responses to earlier requests.</summary>
@@ -89,7 +95,7 @@ internal sealed class WatchStream : IDisposable
 
     public void Fail(Exception error) => _work.Writer.TryComplete(error);
 
-    /// <summary>Sends answers and events until the stream ends.</summary>
+    /// <summary>Runs the sender task, which sends responses and events until the stream ends.</summary>
     public async Task SendAsync(WatchOutput output, CancellationToken cancellationToken)
     {
         _output = output;
@@ -99,7 +105,8 @@ internal sealed class WatchStream : IDisposable
             Header = Header, CheckAccess = CheckAccess,
         };
 
-        // A quiet watch would otherwise resume at an old revision, which may have been compacted.
+        // Send a last progress notification at shutdown, because an idle watch would otherwise resume at an old revision, which may have
+        // been compacted.
         using var stopping = _options.Stopping.Register(() => _work.Writer.TryWrite(() => SendProgressAsync(isLast: true)));
         while (await _work.Reader.WaitToReadAsync(cancellationToken))
         {
@@ -167,7 +174,7 @@ internal sealed class WatchStream : IDisposable
 
     private string? Validate(WatchCreateRequest request, KeyInterval keys)
     {
-        // Such a request is the ping of our own client.
+        // ActorQuorum's client sends this deliberately invalid request as a ping, to learn whether the node still has a leader.
         if (request.StartRevision < 0 && request.Key == request.RangeEnd && _node.Status.IsCutOff) return EtcdErrors.NoLeader;
         if (request.StartRevision < 0) return Refusal.Compacted.Error;
         if (_getAccessError(keys) is { } reason) return reason;
