@@ -3,7 +3,15 @@ using ActorQuorum.Core;
 
 namespace ActorQuorum.TestKit;
 
-/// <summary>Chooses the settings of a run's nodes from its seed.</summary>
+/// <summary>
+/// Derives the node settings of a <see cref="SimulationRun"/> from its seed, so that different seeds exercise different code paths.
+/// </summary>
+/// <remarks>
+/// The sizes are far below the production defaults, so that a short run reaches segment rollover, snapshots and compaction. The hexadecimal
+/// constants are arbitrary salts: each one gives a setting its own random stream, so that adding a setting does not change the others. Most
+/// sizes are a minimum that is doubled a random number of times, fewer than the matching <c>Doublings</c> constant. A <c>SeedsPer</c>
+/// constant of N enables a feature for one seed in N.
+/// </remarks>
 internal static class RandomSettings
 {
     private const long MinSegmentBytes = 16 << 10;
@@ -99,7 +107,7 @@ internal static class RandomSettings
             : null;
     }
 
-    /// <summary>Lowers the thresholds that only a heavy load would reach.</summary>
+    /// <summary>Lowers the thresholds that only a heavy load would otherwise reach.</summary>
     public static LimitOptions ChooseThresholds(ulong seed, LimitOptions limits)
     {
         var random = new SplitMix64(seed ^ 0x7423_5401);
@@ -111,11 +119,12 @@ internal static class RandomSettings
         int Draw(int least, int doublings) => least << (int)random.Below(doublings);
     }
 
+    /// <summary>Whether the nodes of this seed store values in files instead of only in memory.</summary>
     public static bool ChoosesValueFiles(ulong seed) => new SplitMix64(seed ^ 0x7A1F_11E5).Below(SeedsPerValueFiles) == 0;
 
     /// <summary>
-    /// Shrinks the limits of the storage, so that the small values of a run move to files, and entries are read back from the log. Half
-    /// of the seeds have no cache. Half have so small a reserve that values are still written when the disk is nearly full.
+    /// Shrinks the storage limits, so that even the small values of a run are moved to value files and log entries are read back from disk.
+    /// Half of the seeds have no cache, and half have a disk reserve so small that values are still written when the disk is nearly full.
     /// </summary>
     public static StorageOptions ChooseValueFiles(ulong seed, StorageOptions storage)
     {
@@ -132,9 +141,13 @@ internal static class RandomSettings
         };
     }
 
+    /// <summary>Whether the nodes of this seed store the key index on disk, provided that they use value files.</summary>
     public static bool ChoosesIndexFiles(ulong seed) => new SplitMix64(seed ^ 0x1DE8_F11E).Below(2) == 0;
 
-    /// <summary>Makes an index file out of every 10 to 100 changes, and gives its tables several levels.</summary>
+    /// <summary>
+    /// Shrinks the limits of the on-disk key index (an LSM tree), so that the memtable is flushed to an SSTable every 10 to 100 changes and
+    /// each SSTable has several levels of blocks.
+    /// </summary>
     public static StorageOptions ChooseIndexFiles(ulong seed, StorageOptions storage)
     {
         var random = new SplitMix64(seed ^ 0x1DE8_0B75);

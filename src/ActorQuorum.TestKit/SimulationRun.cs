@@ -17,10 +17,19 @@ using ActorQuorum.TestKit.Readers;
 namespace ActorQuorum.TestKit;
 
 /// <summary>
-/// A run of a simulated cluster, in three phases. First, clients run while faults are injected, and all invariants are checked at
-/// every step (safety). Then the faults stop, and within a time limit a leader must be elected, every request must complete and
-/// all nodes must converge (liveness). Finally, the clients' history must be linearizable.
+/// One randomized test of a simulated cluster (deterministic simulation testing). The seed determines the settings, the workloads and the
+/// faults, so a failure can be replayed exactly.
 /// </summary>
+/// <remarks>
+/// A run has three phases:
+/// <list type="number">
+/// <item>Safety: clients send requests while a nemesis (the fault injector, as in Jepsen) injects faults, and all invariants are checked at
+/// every step.</item>
+/// <item>Liveness: the faults stop, and within a time limit a leader must be elected, every request must complete and all nodes must
+/// converge.</item>
+/// <item>The recorded history of the clients must be linearizable.</item>
+/// </list>
+/// </remarks>
 public sealed class SimulationRun
 {
     private const int MinClients = 5;
@@ -54,12 +63,14 @@ public sealed class SimulationRun
     public SimulationRun(SimulationOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
+
+        // Each hexadecimal constant in this class is an arbitrary salt that gives one component its own random stream.
         _options = options;
         _hasValueFiles = options.ValueFiles ?? RandomSettings.ChoosesValueFiles(options.Seed);
         var hasIndexFiles = _hasValueFiles && options.Snapshots && (options.IndexFiles ?? RandomSettings.ChoosesIndexFiles(options.Seed));
         _allowedFaults = FaultSelection.GetAllowed(options, _hasValueFiles);
 
-        // This fault changes a value in memory.
+        // FlipBit corrupts a value through the in-memory key index, so it cannot be used when the index is on disk.
         if (hasIndexFiles) _allowedFaults = _allowedFaults.Remove(FaultKind.FlipBit);
         var hasLargeSnapshots = options.LargeSnapshots && _hasValueFiles && options.Snapshots && !hasIndexFiles;
         var limits = RandomSettings.ChooseLimits(options.Seed);
@@ -105,7 +116,7 @@ public sealed class SimulationRun
     /// <summary>The clients' operations.</summary>
     public IReadOnlyList<Operation<KeyValueInput, KeyValueOutput>> History => _history;
 
-    /// <summary>The faults that this seed has not disabled. Empty before the run.</summary>
+    /// <summary>The kinds of fault that are enabled for this seed. Empty before the run.</summary>
     public ImmutableArray<FaultKind> Faults { get; private set; } = [];
 
     /// <summary>The result of the linearizability check, or null if the check has not run yet.</summary>
@@ -229,10 +240,14 @@ public sealed class SimulationRun
         }
     }
 
-    /// <summary>Whether the level has risen, or cannot rise because a member is not running.</summary>
+    /// <summary>
+    /// Whether all members have reached the current feature level (the cluster version), or cannot reach it because a member is not
+    /// running.
+    /// </summary>
     private bool HasFinalLevel() => Cluster.Leader is { } leader && Cluster.Members is var running
         && (running.Count < leader.Core.Membership.Members.Length || running.All(node => node.Level == FeatureLevel.Current));
 
+    /// <summary>The liveness phase: waits for the cluster to recover, then checks that all members have the same state.</summary>
     private void Settle(WindowsDisks? windows)
     {
         try

@@ -3,7 +3,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Actors;
 
-/// <summary>Delivers messages between the actors of simulated systems: at most once, and in order on each link, like Akka.Remote.</summary>
+/// <summary>
+/// The network of an <see cref="ActorSimulation"/>. It delivers messages between the actors of simulated systems with Akka.Remote's
+/// guarantees: at most once, and in order on each link.
+/// </summary>
 internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
 {
     private readonly Dictionary<string, SimulatedSystem> _systems = new(StringComparer.Ordinal);

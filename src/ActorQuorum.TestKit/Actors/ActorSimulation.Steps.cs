@@ -4,7 +4,8 @@ using Akka.Dispatch;
 
 namespace ActorQuorum.TestKit;
 
-/// <content>The checks around each step of an actor.</content>
+// The run loop and the checks around each step (one run of a mailbox or timer): that no other thread schedules work, and that the test's
+// invariants hold. This part also builds the failure report.
 public sealed partial class ActorSimulation
 {
     private readonly List<Mailbox> _suspendedMailboxes = [];

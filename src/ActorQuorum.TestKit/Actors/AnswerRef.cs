@@ -2,7 +2,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Actors;
 
-/// <summary>Captures the first reply to a message that the test sent.</summary>
+/// <summary>
+/// The sender that <see cref="ActorSimulation"/> passes when a test asks an actor. It stores the first reply, because the test has no actor
+/// system in which Akka could create a temporary actor.
+/// </summary>
 internal sealed class AnswerRef : MinimalActorRef
 {
     private static readonly ActorPath s_path = new RootActorPath(new Address("akka", "test")) / "answer";

@@ -4,6 +4,10 @@ using Akka.Event;
 
 namespace ActorQuorum.TestKit.Actors;
 
+/// <summary>
+/// Subscribes to the event stream of a simulated actor system and copies its log events to the simulation's trace, where a failure report
+/// can show them. Log lines do not affect the trace hash.
+/// </summary>
 internal sealed class LogListener(Simulation simulation, ActorSystem system, Action<LogEvent>? forward = null) : MinimalActorRef
 {
     public override ActorPath Path { get; } = new RootActorPath(new Address("akka", system.Name)) / "trace";

@@ -2,7 +2,10 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Actors;
 
-/// <summary>Delegates to the clock of the currently running system. Timers are cancelled when that system's process exits.</summary>
+/// <summary>
+/// The <see cref="TimeProvider"/> that <see cref="ActorSimulation"/> gives to user code. It delegates to the virtual clock of whichever
+/// simulated system is running, so one instance can be shared by all systems. Timers are cancelled when that system's process exits.
+/// </summary>
 internal sealed class SystemTime(Simulation simulation) : TimeProvider
 {
     private readonly DriftingClock _testClock = new(simulation);

@@ -5,7 +5,10 @@ using ActorQuorum.TestKit.Linearizability.Models;
 
 namespace ActorQuorum.TestKit.Clients;
 
-/// <summary>A client that sends requests for random keys to random nodes, one at a time, with pauses in between.</summary>
+/// <summary>
+/// The key-value workload of a <see cref="SimulationRun"/>. It sends gets, puts, deletes and compare-and-sets for random keys to random
+/// nodes, one at a time, and records them in the history that is later checked for linearizability.
+/// </summary>
 internal sealed class SimulatedClient(
     SimulatedCluster cluster, SplitMix64 random, int number, TimeSpan meanPause, List<Operation<KeyValueInput, KeyValueOutput>> history)
 {
@@ -16,7 +19,9 @@ internal sealed class SimulatedClient(
     private readonly string?[] _lastSeen = new string?[Keys];
     private int _values;
 
-    /// <summary>The solo node that receives all requests, or null to use all nodes of the cluster.</summary>
+    /// <summary>
+    /// A node that has left the cluster to run standalone (solo mode) and receives all requests, or null to use all nodes of the cluster.
+    /// </summary>
     public SimulatedNode? SoloNode { get; init; }
 
     /// <summary>A prefix that distinguishes this client's keys and values from those written to another cluster.</summary>

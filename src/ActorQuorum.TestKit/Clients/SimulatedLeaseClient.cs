@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Clients;
 
-/// <summary>A client that depends on a lease. It sends one request at a time to a random node.</summary>
+/// <summary>
+/// The base class of the simulated clients that test leases. It sends one request at a time to a random running node, and reports a failed
+/// expectation as a guarantee violation.
+/// </summary>
 internal abstract class SimulatedLeaseClient(SimulatedCluster cluster, SplitMix64 random)
 {
     protected const double TimeoutSeconds = 1.5;

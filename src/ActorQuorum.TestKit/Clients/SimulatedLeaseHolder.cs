@@ -5,8 +5,9 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Clients;
 
 /// <summary>
-/// A client that attaches a key to a lease and keeps the lease alive. Occasionally it abandons or revokes the lease and starts over.
-/// The key must exist for as long as the client can rely on the lease, and must be deleted with the lease.
+/// The lease workload of a <see cref="SimulationRun"/>: a client that attaches a key to a lease and keeps the lease alive. Occasionally it
+/// abandons or revokes the lease and starts over. It checks that the key exists until the TTL of the last confirmed keep-alive has passed,
+/// and that the key is deleted with the lease.
 /// </summary>
 internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 random, int number) : SimulatedLeaseClient(cluster, random)
 {
@@ -98,7 +99,10 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
         }
     }
 
-    /// <summary>Keep-alives continue while a revoke is slow. The leader must not confirm one between the commit and the applying.</summary>
+    /// <summary>
+    /// Revokes the lease, and keeps sending keep-alives to the leader until the revoke completes. This checks that the leader does not
+    /// confirm a keep-alive after the revoke is committed but before it is applied.
+    /// </summary>
     private void Revoke()
     {
         var id = _id;

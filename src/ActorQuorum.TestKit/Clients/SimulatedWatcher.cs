@@ -10,9 +10,9 @@ using ActorQuorum.TestKit.Cluster.Invariants.Clients;
 namespace ActorQuorum.TestKit.Clients;
 
 /// <summary>
-/// A client that watches a random range. When its node stops, and also at random times, it resumes from the next revision on
-/// another node. It must receive every committed change in its range exactly once and in order, unless the change was compacted
-/// before it was read.
+/// The watch workload of a <see cref="SimulationRun"/>: a client that watches a random key range. When its node stops, and also at random
+/// times, it resumes from the next revision on another node. It checks that it receives every committed change in its range exactly once
+/// and in order, unless the change was compacted before it was read.
 /// </summary>
 internal sealed class SimulatedWatcher
 {
@@ -111,7 +111,10 @@ internal sealed class SimulatedWatcher
             Deliver(watch, state);
     }
 
-    /// <summary>Like a node's watch, reads the changes again if their values have been freed. The second attempt must not fail.</summary>
+    /// <summary>
+    /// Delivers changes after a simulated slow read. If compaction has freed their values in the meantime, this reads the changes again, as
+    /// the production watch service does. The second attempt must succeed.
+    /// </summary>
     private void DeliverHeld(Watch watch, WatchState state, SlowReads slow)
     {
         if (watch != _watch) return;
@@ -147,7 +150,7 @@ internal sealed class SimulatedWatcher
         else _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_maxGap), () => Wait(watch));
     }
 
-    /// <summary>Returns why a value of the changes cannot be read, or null.</summary>
+    /// <summary>Loads the values of the pending changes, and returns the exception if one is unavailable, or null on success.</summary>
     private ValueUnavailableException? Load(Watch watch)
     {
         try

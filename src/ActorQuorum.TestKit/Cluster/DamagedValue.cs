@@ -5,10 +5,13 @@ using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>Damages values in the memory of a node.</summary>
+/// <summary>
+/// Injects memory corruption into the key-value store of a simulated node by flipping a bit in a value. This tests that the cluster's
+/// consistency check detects and repairs a diverged member.
+/// </summary>
 internal static class DamagedValue
 {
-    /// <summary>The key that random faults damage. No client or watcher of a <see cref="SimulationRun"/> uses it.</summary>
+    /// <summary>The key whose value is corrupted by random faults. No client or watcher of a <see cref="SimulationRun"/> uses it.</summary>
     public const string Key = "damage";
 
     public const string Intact = "intact";
@@ -30,7 +33,7 @@ internal static class DamagedValue
     }
 
     /// <summary>
-    /// Undoes a bit flip in the value of <see cref="Key"/>, so that a damaged node's snapshot can be compared with the log.
+    /// Undoes a bit flip in the value of <see cref="Key"/>, so that a corrupt node's snapshot can be compared with the log.
     /// </summary>
     public static void Repair(KeyValueStore store)
     {

@@ -9,7 +9,10 @@ using Akka.Event;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>The services of a <see cref="SimulatedProgram"/>. Only its own code can use them, and a restart replaces them.</summary>
+/// <summary>
+/// Gives the code of a <see cref="SimulatedProgram"/> (a simulated application process) its client, clock and actor systems. Only that
+/// program's code may use them, and a restart creates a new context.
+/// </summary>
 public sealed class ProgramContext
 {
     private readonly UserProcess _process;
@@ -32,17 +35,24 @@ public sealed class ProgramContext
     /// <summary>The cluster's leases.</summary>
     public QuorumLeases Leases => Store.Leases;
 
-    /// <summary>Locks with the default options. For others, create a <see cref="QuorumLocks"/> on <see cref="Store"/>.</summary>
+    /// <summary>
+    /// Distributed locks with the default options. To use other options, create a <see cref="QuorumLocks"/> on <see cref="Store"/>.
+    /// </summary>
     public QuorumLocks Locks => field ??= new(Store, new() { Holder = Name, Time = Time });
 
-    /// <summary>The process's clock. Pass it to <c>Task.Delay</c>, <c>CancellationTokenSource</c> and <c>PeriodicTimer</c>.</summary>
+    /// <summary>
+    /// The process's virtual clock. Pass it to <c>Task.Delay</c>, <c>CancellationTokenSource</c> and <c>PeriodicTimer</c>, so that they
+    /// wait in virtual time.
+    /// </summary>
     public TimeProvider Time => field ??= new UserClock(_process);
 
     /// <inheritdoc cref="SimulatedCluster.Random"/>
     public Random Random => _process.Host.Cluster.Random;
 
-    /// <summary>The services of the program's host, from the package ActorQuorum.TestKit.Hosting.</summary>
-    /// <exception cref="InvalidOperationException">The program has built no host.</exception>
+    /// <summary>
+    /// The services of the program's generic host, which is started with <c>StartHost</c> from the package ActorQuorum.TestKit.Hosting.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">The program has not built a host yet.</exception>
     public IServiceProvider Services
     {
         get => field ?? throw new InvalidOperationException($"{Name} has no host yet: use StartHost, and run until IsCompleted is true");
@@ -62,7 +72,7 @@ public sealed class ProgramContext
     /// <param name="setups">Further setups. With <c>new QuorumSetup(program.Store)</c>, actors can persist in the cluster.</param>
     public ActorSystem CreateActorSystem(Config? config, params Setup[] setups) => _process.Actors.Create(config, setups);
 
-    /// <summary>Writes a line to the cluster's log, and to the last events that a failed seed prints.</summary>
+    /// <summary>Writes a line to the cluster's log and to the recent events that are printed when a seed fails.</summary>
     /// <param name="text">The line.</param>
     public void Log(string text)
     {

@@ -2,7 +2,8 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>Damage in memory and in value files, and its repair.</content>
+// Injects data corruption into a node's memory, and simulates the automatic repair in which a corrupt node deletes its data and rejoins the
+// cluster.
 public sealed partial class SimulatedCluster
 {
     private static readonly TimeSpan s_repairTime = TimeSpan.FromMilliseconds(100);
@@ -35,8 +36,10 @@ public sealed partial class SimulatedCluster
         Coverage.FlippedBits++;
     }
 
-    /// <summary>Runs until each member can read all its values, and has freed most of the space of the others.</summary>
-    /// <exception cref="TimeoutException">A member has not done so in time.</exception>
+    /// <summary>
+    /// Runs until each member can read all its live values, and has reclaimed most of the disk space of its obsolete values.
+    /// </summary>
+    /// <exception cref="TimeoutException">A member did not reach that state in time.</exception>
     internal void RunUntilValuesAreSound(double withinSeconds)
     {
         // The check reads all values, so it is too slow for every step.

@@ -2,6 +2,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Cluster;
 
+// Process and disk faults that a test can inject into a simulated node: crashes, pauses, failed flushes, and full or lost disks.
 public sealed partial class SimulatedCluster
 {
     /// <summary>Terminates a node's process, like kill -9 or a power failure.</summary>
@@ -42,7 +43,7 @@ public sealed partial class SimulatedCluster
 
     /// <summary>Starts a stopped node.</summary>
     /// <param name="node">The node.</param>
-    /// <exception cref="IOException">The disk is damaged, so the node does not start.</exception>
+    /// <exception cref="IOException">The node's data is corrupt, so it does not start.</exception>
     public void Restart(SimulatedNode node)
     {
         ArgumentNullException.ThrowIfNull(node);

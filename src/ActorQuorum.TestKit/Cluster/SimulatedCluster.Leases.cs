@@ -3,6 +3,8 @@ using ActorQuorum.StateMachine.Leases;
 
 namespace ActorQuorum.TestKit.Cluster;
 
+// Lease requests that a test sends directly to a simulated node. Each method returns at once, and the request completes as the simulation
+// runs.
 public sealed partial class SimulatedCluster
 {
     /// <summary>Sends a request to grant a lease.</summary>
@@ -10,7 +12,7 @@ public sealed partial class SimulatedCluster
     /// <param name="id">The id of the lease; not zero.</param>
     /// <param name="ttlSeconds">The number of seconds that the lease lasts without a keep-alive; at least 2.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest GrantLease(SimulatedNode node, long id, long ttlSeconds, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, LeaseRequests.Grant(id, ttlSeconds), timeoutSeconds);
 
@@ -18,7 +20,7 @@ public sealed partial class SimulatedCluster
     /// <param name="node">The node that receives the request.</param>
     /// <param name="id">The id of the lease.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest RevokeLease(SimulatedNode node, long id, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, LeaseRequests.Revoke(id), timeoutSeconds);
 
@@ -29,7 +31,7 @@ public sealed partial class SimulatedCluster
     /// <param name="node">The node that receives the request.</param>
     /// <param name="id">The id of the lease.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest KeepAlive(SimulatedNode node, long id, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Lease, Consistency.Serializable, LeaseRequests.KeepAlive(id), timeoutSeconds);
 

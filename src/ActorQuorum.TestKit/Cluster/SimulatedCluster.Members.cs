@@ -4,7 +4,7 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>Membership changes.</content>
+// Membership changes of the simulated cluster: adding, promoting and removing nodes, and deciding when a fault may safely destroy a disk.
 public sealed partial class SimulatedCluster
 {
     private const int MaxNodes = 15;
@@ -51,35 +51,35 @@ public sealed partial class SimulatedCluster
     /// <summary>Sends a request to add members. They become voters once they have caught up.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="newcomers">The nodes to add.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Attach(SimulatedNode asked, params SimulatedNode[] newcomers) =>
         Change(asked, new AttachMembers(ToNewcomers(newcomers), s_timeout));
 
     /// <summary>Sends a request to add learners.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="newcomers">The nodes to add.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest AttachLearners(SimulatedNode asked, params SimulatedNode[] newcomers) =>
         Change(asked, new AddLearners(ToNewcomers(newcomers)));
 
     /// <summary>Sends a request to turn learners into voters.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="learners">The learners.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Promote(SimulatedNode asked, params SimulatedNode[] learners) =>
         Change(asked, new PromoteMembers([.. learners.Select(node => node.Id)]));
 
     /// <summary>Sends a request to remove members.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="members">The members.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Detach(SimulatedNode asked, params SimulatedNode[] members) =>
         Change(asked, new DetachMembers([.. members.Select(node => node.Id)]));
 
-    /// <summary>Runs until a membership change is answered.</summary>
+    /// <summary>Runs until a membership change request completes.</summary>
     /// <param name="change">The change.</param>
     /// <param name="withinSeconds">The timeout in virtual seconds.</param>
-    /// <exception cref="TimeoutException">There was no answer in time.</exception>
+    /// <exception cref="TimeoutException">The request did not complete in time.</exception>
     public void RunUntilEnded(SimulatedRequest change, double withinSeconds = 10)
     {
         ArgumentNullException.ThrowIfNull(change);
@@ -97,12 +97,12 @@ public sealed partial class SimulatedCluster
         && core.Membership.Members.All(member => !member.IsPending);
 
     /// <summary>
-    /// Whether the cluster can survive the loss of another disk: all members are running and can vote, none is damaged, and no
+    /// Whether the cluster can survive the loss of another disk: all members are running and can vote, none has corrupt data, and no
     /// membership change is in progress. If the membership has never changed, every node counts as a member.
     /// </summary>
     internal bool MayLoseDisk => HasHealthyMembers && !_nodes.Exists(node => node.Values.HasDamage);
 
-    /// <summary>Like <see cref="MayLoseDisk"/>, but ignores damaged value files.</summary>
+    /// <summary>Like <see cref="MayLoseDisk"/>, but ignores corrupt value files.</summary>
     internal bool HasHealthyMembers
     {
         get
@@ -117,7 +117,8 @@ public sealed partial class SimulatedCluster
     }
 
     /// <summary>
-    /// Configures the node to join the cluster at its next start instead of founding a new one. All nodes are listed as its peers.
+    /// Configures the node to join the existing cluster at its next start instead of bootstrapping a new one. All nodes are listed as its
+    /// peers.
     /// </summary>
     internal void PrepareToJoin(SimulatedNode node) =>
         node.JoinAs(_nodes[0].Identity.ClusterId, [.. _nodes.Select(other => other.Identity.Self)]);

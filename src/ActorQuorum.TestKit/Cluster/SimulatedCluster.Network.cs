@@ -3,10 +3,12 @@ using ActorQuorum.TestKit.Network;
 
 namespace ActorQuorum.TestKit.Cluster;
 
+// Network faults that a test can inject: partitions, and rules that drop, delay or duplicate messages between nodes. A "program" is a
+// simulated application process with a client of the cluster.
 public sealed partial class SimulatedCluster
 {
     /// <summary>Splits the network, so that nodes and programs on different sides cannot reach each other.</summary>
-    /// <remarks>It replaces the previous partition. Links that <c>Isolate</c> or <see cref="CutOneWay"/> has cut stay cut.</remarks>
+    /// <remarks>This replaces the previous partition. Links that were cut by <c>Isolate</c> or <see cref="CutOneWay"/> stay cut.</remarks>
     /// <param name="sides">The names on each side. An unlisted node is isolated, whereas an unlisted program reaches all nodes.</param>
     /// <exception cref="ArgumentException">No node or program has one of the names.</exception>
     public void Partition(params string[][] sides)
@@ -100,7 +102,7 @@ public sealed partial class SimulatedCluster
         where source != target && !sides.Any(side => side.Contains(source.Name) && side.Contains(target.Name))
         select (source.Id, target.Id);
 
-    /// <summary>Whether a node can exchange messages with a majority of its voters. Rules for messages are not considered.</summary>
+    /// <summary>Whether a node can exchange messages with a majority of its voters. Drop and delay rules are ignored.</summary>
     internal bool ReachesMajority(SimulatedNode node) => IsAwake(node) && node.Core.Membership.IsQuorum(id => id == node.Id
         || (_nodes.Exists(other => other.Id == id && IsAwake(other)) && !Network.IsCut(node.Id, id) && !Network.IsCut(id, node.Id)));
 

@@ -4,7 +4,8 @@ using ActorQuorum.TestKit.Cluster.Invariants.Members;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>Changes that an operator makes to a stopped node's data directory.</content>
+// Simulates the disaster recovery commands that an operator runs on a stopped node's data directory: solo (like etcd's
+// --force-new-cluster), restoring a backup, and reset. A solo node is the only node of the resulting new cluster.
 public sealed partial class SimulatedCluster
 {
     private readonly List<ClusterHistory> _decisions;
@@ -58,8 +59,13 @@ public sealed partial class SimulatedCluster
         node.RestoreCopy(copy);
     }
 
-    /// <summary>Whether a node runs on a data directory that lacks acknowledged entries, or that the cluster does not accept.</summary>
-    /// <remarks>Only members are asked. A removed node keeps its last configuration, which the cluster no longer uses.</remarks>
+    /// <summary>
+    /// Whether a node's data directory is stale: it lacks entries that the node has acknowledged, or the cluster has registered a newer
+    /// directory (a higher incarnation) for the node.
+    /// </summary>
+    /// <remarks>
+    /// Only the configurations of current members count, because a removed node keeps a configuration that the cluster no longer uses.
+    /// </remarks>
     internal bool IsOutdated(SimulatedNode node) =>
         node.HasForgottenEntries || Members.Any(other => other.Core.Membership.GetIncarnation(node.Id) > node.Incarnation);
 
@@ -79,13 +85,16 @@ public sealed partial class SimulatedCluster
         return member;
     }
 
-    /// <summary>Adds a solo node. Its numbers must exceed the old cluster's, and its new entries must not reach another cluster.</summary>
+    /// <summary>
+    /// Registers a solo node with two more invariants: its terms and revisions must exceed the old cluster's, and its new entries must not
+    /// reach another cluster.
+    /// </summary>
     private void AddSoloNode(SimulatedNode soloNode)
     {
         _soloNodes.Add(soloNode);
         var invariants = soloNode.Invariants;
 
-        // Two nodes that go solo at the same time can write equal founding entries.
+        // The bootstrap entries are exempt from the check, because two nodes that go solo at the same time can write identical ones.
         var decisions = new ClusterHistory(invariants.Committed, invariants.Committed.Entries.Count + OfflineNodeStore.FoundingEntries);
         _decisions.Add(decisions);
         invariants.Add(new NumbersNeverGoBack(this));

@@ -4,14 +4,18 @@ using ActorQuorum.TestKit.Cluster.UserCode;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>The processes that run a test's own code.</content>
+// Starts programs and injects faults into them. A program is a simulated application process that runs a test's own code with a client of
+// the cluster.
 public sealed partial class SimulatedCluster
 {
     private readonly List<SimulatedProgram> _programs = [];
     private SimulatedProgram? _testProgram;
     private UserHost? _userHost;
 
-    /// <summary>The first 20 warnings about code that can hide a bug, such as a real timer. They fail a <c>FaultSearch</c>.</summary>
+    /// <summary>
+    /// The first 20 warnings about application code that can hide a bug from the simulator, such as the use of a real timer. Any warning
+    /// fails a <c>FaultSearch</c>.
+    /// </summary>
     public IReadOnlyList<string> Warnings => _userHost?.Warnings ?? [];
 
     internal SimulatedServers Servers => field ??= new(this);
@@ -24,12 +28,21 @@ public sealed partial class SimulatedCluster
 
     internal IEnumerable<string> Names => _nodes.Select(node => node.Name).Concat(_programs.Select(program => program.Name));
 
-    /// <summary>It is not among the programs, so no fault can name it.</summary>
+    /// <summary>
+    /// The program in which the cluster's <c>Run</c> methods execute their code. It is not in <see cref="Programs"/>, so faults cannot
+    /// target it.
+    /// </summary>
     private SimulatedProgram TestProgram => _testProgram ??= new(UserHost, "test", main: null);
 
-    /// <summary>Starts a process on a machine of its own, with a client of this cluster. It works while the cluster runs.</summary>
+    /// <summary>
+    /// Starts a program: a simulated application process on its own machine, with a client of this cluster. The program makes progress only
+    /// while the test runs the cluster.
+    /// </summary>
     /// <param name="name">The name for partitions and traces: up to 64 letters, digits and dashes.</param>
-    /// <param name="main">Runs now and after each restart. An exception from it fails the test. The process outlives it.</param>
+    /// <param name="main">
+    /// The entry point, which runs at the start and after each restart. If it throws, the test fails. The process stays alive after it
+    /// returns.
+    /// </param>
     /// <returns>The program.</returns>
     /// <exception cref="ArgumentException">The name is invalid or in use.</exception>
     [OverloadResolutionPriority(2)]
@@ -50,8 +63,8 @@ public sealed partial class SimulatedCluster
         return StartProgram(name, program => main(program).AsTask());
     }
 
-    /// <summary>Starts a program whose first step awaits nothing, for example because it only creates actors.</summary>
     /// <inheritdoc cref="StartProgram(string, Func{ProgramContext, Task})"/>
+    /// <summary>Starts a program with a synchronous entry point, for example one that only creates actors.</summary>
     public SimulatedProgram StartProgram(string name, Action<ProgramContext> main)
     {
         ArgumentNullException.ThrowIfNull(main);
@@ -62,12 +75,16 @@ public sealed partial class SimulatedCluster
         });
     }
 
-    /// <summary>Runs async code in a program that reaches all nodes, and advances the time until that code ends.</summary>
     /// <inheritdoc cref="SimulatedProgram.Run{T}"/>
+    /// <summary>
+    /// Runs async code in a built-in program that can reach all nodes, and advances virtual time until the code completes.
+    /// </summary>
     public T Run<T>(Func<ProgramContext, Task<T>> work, double withinSeconds = 60) => TestProgram.Run(work, withinSeconds);
 
-    /// <summary>Runs async code in a program that reaches all nodes, and advances the time until that code ends.</summary>
     /// <inheritdoc cref="SimulatedProgram.Run(Func{ProgramContext, Task}, double)"/>
+    /// <summary>
+    /// Runs async code in a built-in program that can reach all nodes, and advances virtual time until the code completes.
+    /// </summary>
     public void Run(Func<ProgramContext, Task> work, double withinSeconds = 60) => TestProgram.Run(work, withinSeconds);
 
     /// <summary>Disconnects a program from all nodes, until <see cref="Heal"/>.</summary>
@@ -78,7 +95,10 @@ public sealed partial class SimulatedCluster
         program.Link.Isolate();
     }
 
-    /// <summary>Suspends a program, like a long garbage collection. Its timers, answers and renewals wait until it resumes.</summary>
+    /// <summary>
+    /// Suspends a program, like a long garbage collection. Its timers, incoming responses and lease keep-alives are delayed until it
+    /// resumes.
+    /// </summary>
     /// <param name="program">The program.</param>
     /// <param name="duration">The length of the pause in virtual time.</param>
     public void Pause(SimulatedProgram program, TimeSpan duration)
@@ -88,14 +108,19 @@ public sealed partial class SimulatedCluster
         program.Process.Pause(duration);
     }
 
-    /// <summary>Blocks a program's thread pool. Its leases are still renewed, and their loss is still signalled.</summary>
+    /// <summary>
+    /// Simulates thread pool starvation in a program. Lease keep-alives and lease-loss notifications still work, because they do not use
+    /// the pool.
+    /// </summary>
     internal void BlockPool(SimulatedProgram program, TimeSpan duration)
     {
         BeginFault(program, "block the pool of", FormattableString.Invariant($" for {duration.TotalMilliseconds:F0} ms"));
         program.Process.BlockPool(duration);
     }
 
-    /// <summary>Terminates a program, like kill -9. No <c>finally</c> block runs, and its locks stay until their lease expires.</summary>
+    /// <summary>
+    /// Terminates a program, like kill -9. No <c>finally</c> block runs, and its locks remain held until their lease expires.
+    /// </summary>
     /// <param name="program">The program.</param>
     public void Crash(SimulatedProgram program)
     {
@@ -103,7 +128,10 @@ public sealed partial class SimulatedCluster
         program.Current.Crash();
     }
 
-    /// <summary>Asks a program's host to stop, like SIGTERM. It stops while the cluster runs. Any other program ends at once.</summary>
+    /// <summary>
+    /// Stops a program gracefully, like SIGTERM. A program with a generic host shuts down as the simulation continues, while any other
+    /// program terminates immediately.
+    /// </summary>
     /// <param name="program">The program.</param>
     public void Stop(SimulatedProgram program)
     {

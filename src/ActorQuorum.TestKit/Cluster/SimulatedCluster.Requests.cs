@@ -5,11 +5,13 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster;
 
+// Key-value requests that a test sends directly to a simulated node, bypassing the client library. Each method returns at once, and the
+// request completes as the simulation runs.
 public sealed partial class SimulatedCluster
 {
     private readonly List<SimulatedRequest> _requests = [];
 
-    /// <summary>Null if every read ends at once.</summary>
+    /// <summary>Delays reads of values from disk, or null if every read completes immediately.</summary>
     internal SlowReads? SlowReads { get; set; }
 
     internal ClientCounts ClientCoverage { get; } = new();
@@ -20,7 +22,7 @@ public sealed partial class SimulatedCluster
     /// <param name="value">The value.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <param name="lease">The id of the lease to attach the key to; 0 for none.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Put(SimulatedNode node, string key, string value, double timeoutSeconds = 5, long lease = 0) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, StoredText.Put(key, value, lease), timeoutSeconds);
 
@@ -28,7 +30,7 @@ public sealed partial class SimulatedCluster
     /// <param name="node">The node that receives the request.</param>
     /// <param name="key">The key.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Delete(SimulatedNode node, string key, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, StoredText.Delete(key), timeoutSeconds);
 
@@ -38,16 +40,16 @@ public sealed partial class SimulatedCluster
     /// <param name="expected">The expected value; null if the key must not exist.</param>
     /// <param name="value">The new value.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest CompareAndSet(SimulatedNode node, string key, string? expected, string value, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, StoredText.CompareAndSet(key, expected, value), timeoutSeconds);
 
-    /// <summary>Sends a command for a processor.</summary>
+    /// <summary>Sends a command to a processor (a user's command handler that runs on the leader).</summary>
     /// <param name="node">The node that receives the request.</param>
     /// <param name="processor">The processor's name.</param>
     /// <param name="payload">The payload for the handler.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
-    /// <returns>The request. Run the cluster until it is answered. The response contains the handler's result.</returns>
+    /// <returns>The request. Run the cluster until it completes. The response contains the handler's result.</returns>
     public SimulatedRequest Enqueue(SimulatedNode node, string processor, Bytes payload, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, ProcessFields.Encode(processor, payload.Span), timeoutSeconds);
 
@@ -55,7 +57,7 @@ public sealed partial class SimulatedCluster
     /// <param name="node">The node that receives the request.</param>
     /// <param name="revision">The oldest revision that can still be read.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Compact(SimulatedNode node, long revision, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Command, Consistency.Linearizable, StoredText.Compact(revision), timeoutSeconds);
 
@@ -64,7 +66,7 @@ public sealed partial class SimulatedCluster
     /// <param name="key">The key.</param>
     /// <param name="consistency">The required consistency.</param>
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
-    /// <returns>The request. Run the cluster until it is answered.</returns>
+    /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Get(
         SimulatedNode node, string key, Consistency consistency = Consistency.Linearizable, double timeoutSeconds = 5) =>
         Ask(node, RequestKind.Query, consistency, StoredText.Get(key), timeoutSeconds);
@@ -83,8 +85,9 @@ public sealed partial class SimulatedCluster
     {
         ArgumentNullException.ThrowIfNull(node);
 
-        // Everything that any node has applied is committed, so every later linearizable response must reflect it. A solo node
-        // has its own revisions.
+        // Everything that any node has applied is committed, so a linearizable response must have at least that revision. A solo node,
+        // which has left to form its own cluster, is compared only with its own revision, as is every node once a test allows forked
+        // histories.
         var latest = node.OriginalNode is null && !_invariants.AllowsForks ? LatestRevision : node.IsRunning ? node.Revision : 0;
         Request? sent = null;
         var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? latest : 0)
@@ -97,7 +100,7 @@ public sealed partial class SimulatedCluster
         _requests.Add(request);
         if (node.IsRunning) request.Submit(request.ReplyTo);
 
-        // A running node ends the request at its timeout, but nothing else would end it if the node is down or stops itself.
+        // A running node fails the request at its timeout. This timer covers the case in which the node is down or stops itself.
         _simulation.After(TimeSpan.FromSeconds(Math.Max(0, timeoutSeconds)), request.FailIfDisconnected);
         return request;
     }

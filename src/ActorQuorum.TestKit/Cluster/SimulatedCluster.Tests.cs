@@ -5,7 +5,8 @@ using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>How a test starts a cluster from HOCON, observes it, and searches seeds.</content>
+// Helpers for writing tests: starting a cluster from HOCON settings, running a test with many seeds, and observing events and logs from
+// Akka.TestKit.
 public sealed partial class SimulatedCluster
 {
     /// <summary>Starts all members that a HOCON file names, with its settings. No port or data directory is opened.</summary>
@@ -40,7 +41,9 @@ public sealed partial class SimulatedCluster
     /// <param name="seeds">The number of seeds.</param>
     /// <param name="start">Starts a cluster with the given seed.</param>
     /// <param name="test">The test. It must not be async.</param>
-    /// <exception cref="SimulationFailedException">The test failed. The message has the last events and the replay.</exception>
+    /// <exception cref="SimulationFailedException">
+    /// The test failed. The message contains the last events and says how to replay the seed.
+    /// </exception>
     public static void TrySeeds(int seeds, Func<ulong, SimulatedCluster> start, Action<SimulatedCluster> test)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(seeds);
@@ -56,7 +59,10 @@ public sealed partial class SimulatedCluster
         SeededTest.Run(seed, start, test);
 
     /// <summary>Sends events to an actor, such as a <c>TestProbe</c>, while the cluster runs. This does not change the run.</summary>
-    /// <typeparam name="TEvent"><see cref="RoleChange"/>, <see cref="MessageLost"/>, or a message as it arrives.</typeparam>
+    /// <typeparam name="TEvent">
+    /// <see cref="RoleChange"/>, <see cref="MessageLost"/>, or a type of <see cref="MemberMessage"/>, which is reported when it is
+    /// delivered.
+    /// </typeparam>
     /// <param name="subscriber">The actor. It gets each event once, in order.</param>
     /// <param name="filter">Selects the events; null for all of the type.</param>
     public void Subscribe<TEvent>(IActorRef subscriber, Func<TEvent, bool>? filter = null)

@@ -15,10 +15,13 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
-/// Runs a whole cluster on a single thread in virtual time, reproducibly from a seed. It uses the production actors, core, log
-/// and key-value store. Only the scheduler, the clock, the network and the disk are simulated. All invariants are checked at
-/// every step.
+/// Runs a whole cluster on a single thread in virtual time, reproducibly from a seed (deterministic simulation testing). Tests use it to
+/// inject faults and to run application code as <i>programs</i>, which are simulated application processes.
 /// </summary>
+/// <remarks>
+/// The actors, the Raft core, the log and the key-value store are the production code. Only the scheduler, the clock, the network and the
+/// disk are simulated. The safety invariants are checked at every step.
+/// </remarks>
 public sealed partial class SimulatedCluster
 {
     /// <summary>On average, one seed in this many passes all messages through the wire codec.</summary>
@@ -42,7 +45,10 @@ public sealed partial class SimulatedCluster
     {
     }
 
-    /// <summary>Starts a cluster whose nodes, including those added later, first run <paramref name="release"/>.</summary>
+    /// <summary>
+    /// Starts a cluster whose nodes, including those added later, initially support only the commands of <paramref name="release"/>. This
+    /// simulates an older version before a rolling upgrade.
+    /// </summary>
     internal SimulatedCluster(
         CommandSet release, int nodes, ulong seed, Func<NodeOptions, NodeOptions>? configure = null, ILogger? logger = null,
         Action<QuorumBuilder>? build = null, Simulation? simulation = null, IReadOnlyList<MemberContact>? founders = null)
@@ -183,7 +189,7 @@ public sealed partial class SimulatedCluster
     /// <summary>Records a fault, or its end, in the trace.</summary>
     internal void TraceFault(FormattableString what)
     {
-        // A fault can wake a program before the next step, on the thread that now runs the test.
+        // A fault can resume a program before the next step, so the calling thread must already count as the simulation's thread.
         _simulation.ThreadId = Environment.CurrentManagedThreadId;
         var text = FormattableString.Invariant(what);
         _simulation.Trace.Add(Now, TraceKind.Fault, text);

@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>The clock of a node's machine and the delays of its disk. Their faults outlast the node's process.</summary>
+/// <summary>
+/// The hardware of a <see cref="SimulatedNode"/>: its clock and the latency of its disk. This state is separate from the node's process, so
+/// that clock errors and disk hangs persist across restarts.
+/// </summary>
 internal sealed class SimulatedMachine(Simulation simulation)
 {
     private const string LogThread = "disk";
@@ -20,15 +23,20 @@ internal sealed class SimulatedMachine(Simulation simulation)
         set => (Clock.WallClockError, HasChangedWallClock) = (value, true);
     }
 
-    /// <summary>The latency for snapshots, merges and checks, if it differs from that of the log.</summary>
+    /// <summary>
+    /// The disk latency for background maintenance (snapshots, LSM compaction and checksum verification), or null to use the log's latency.
+    /// </summary>
     public DiskLatency? UpkeepLatency { get; set; }
 
     public bool HasChangedWallClock { get; private set; }
 
-    /// <summary>The highest id that a data directory on this machine has had.</summary>
+    /// <summary>The highest incarnation (the unique, increasing ID of a data directory) that this machine has had.</summary>
     public ulong HighestIncarnation { get; private set; }
 
-    /// <summary>The id that the leader has told the running process to exceed.</summary>
+    /// <summary>
+    /// The incarnation that the leader has on record for this node, which a replacement data directory must exceed; zero if the leader has
+    /// reported none to the running process.
+    /// </summary>
     public ulong KnownIncarnation { get; set; }
 
     /// <summary>Returns the clock for a new process.</summary>
@@ -38,7 +46,7 @@ internal sealed class SimulatedMachine(Simulation simulation)
         return Clock = new(simulation) { DriftPerMillion = Clock.DriftPerMillion, WallClockError = Clock.WallClockError };
     }
 
-    /// <summary>Returns an id for a data directory from the production code, which reads the wall clock.</summary>
+    /// <summary>Generates the incarnation of a new data directory with the production code, which derives it from the wall clock.</summary>
     public ulong NewIncarnation()
     {
         var incarnations = new Incarnations(Clock, bound => (int)simulation.Random.Below(bound));

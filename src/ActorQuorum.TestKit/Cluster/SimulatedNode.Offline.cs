@@ -8,9 +8,14 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>Applies an operator's changes to the disk of a stopped node.</content>
+// Applies an operator's recovery commands to the disk of a stopped simulated node: reset, restoring a backup or a stale copy, and going
+// solo (forming a new single-node cluster, like etcd's --force-new-cluster).
 public sealed partial class SimulatedNode
 {
+    /// <summary>
+    /// The generation number in the names of the node's data subdirectories. It increases whenever an offline command replaces the node's
+    /// state.
+    /// </summary>
     private int _era;
 
     /// <summary>The last durable index before an older copy replaced the data directory; otherwise zero.</summary>
@@ -19,13 +24,13 @@ public sealed partial class SimulatedNode
     /// <summary>Whether files were deleted under the running node, and its disk has not been replaced yet.</summary>
     internal bool HasLostFiles { get; set; }
 
-    /// <summary>Whether the data directory came from a copy.</summary>
+    /// <summary>Whether the data directory was restored from a stale copy.</summary>
     internal bool IsOnOldCopy { get; private set; }
 
     /// <summary>Whether the node can tell that its directory is a copy, as after a file backup but not after a disk snapshot.</summary>
     internal bool HasCopiedFiles { get; set; }
 
-    /// <summary>Whether the node lacks entries that it has stored in an earlier state of its data directory.</summary>
+    /// <summary>Whether the node lacks entries that it had stored before its data directory was rolled back to a stale copy.</summary>
     internal bool HasForgottenEntries => DurableIndex < _forgottenIndex;
 
     /// <summary>The id of the cluster stored on the node's disk; zero before the first start.</summary>
@@ -46,6 +51,9 @@ public sealed partial class SimulatedNode
         (_era, _forgottenIndex, IsOnOldCopy) = (_era + 1, 0, false);
     }
 
+    /// <summary>
+    /// Called when the node has learned that its data directory is stale. Checks that this is true, and starts the repair.
+    /// </summary>
     private void ReplaceDirectory(ulong knownIncarnation)
     {
         if (!HasForgottenEntries && Incarnation >= Machine.HighestIncarnation)

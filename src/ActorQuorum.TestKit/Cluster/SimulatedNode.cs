@@ -26,10 +26,15 @@ namespace ActorQuorum.TestKit.Cluster;
 /// </summary>
 public sealed partial class SimulatedNode
 {
-    /// <summary>A real node derives the size of its cache from the machine's memory, which must not affect a run.</summary>
+    /// <summary>
+    /// A fixed cache size. A real node derives the size from the machine's memory, which would make a run depend on the machine.
+    /// </summary>
     private const long DefaultCacheBytes = 1 << 20;
 
-    /// <summary>Keys stay in memory unless a test asks for index files, because only there can a test flip their bits.</summary>
+    /// <summary>
+    /// So large that the key index stays in memory unless a test asks for index files, because <see cref="FlipBit"/> works only on an
+    /// in-memory index.
+    /// </summary>
     private const long DefaultIndexMemoryBytes = 1L << 40;
 
     /// <summary>The simulated delay before a background thread matches changes against watches.</summary>
@@ -138,10 +143,15 @@ public sealed partial class SimulatedNode
     /// <summary>Configures the node's processors. A change takes effect at the next start.</summary>
     internal QuorumBuilder Builder { get; set; } = new();
 
-    /// <summary>Called with the processor's name when a handler throws on this node, unless that is only a comparison run.</summary>
+    /// <summary>
+    /// Called with the processor's name when a user's command handler throws on this node, except when the handler runs only to compare its
+    /// result with the leader's.
+    /// </summary>
     internal Action<string, Exception>? ProcessorFailed { get; init; }
 
-    /// <summary>The release that the node runs from its next start.</summary>
+    /// <summary>
+    /// The simulated software version, as the set of commands that it supports, which the node will run from its next start.
+    /// </summary>
     internal CommandSet InstalledRelease { get; set; } = CommandSet.Current;
 
     /// <summary>The release that the node was last started with.</summary>
@@ -160,7 +170,7 @@ public sealed partial class SimulatedNode
     /// <summary>Whether the node is out of service. Such a node is not restarted when the faults end.</summary>
     internal bool IsOutOfService { get; set; }
 
-    /// <summary>The keys that faults have ever changed without a log entry.</summary>
+    /// <summary>The keys that faults have corrupted on this node, bypassing the log.</summary>
     internal HashSet<string> ChangedKeys { get; } = [];
 
     internal int Number { get; }
@@ -171,7 +181,9 @@ public sealed partial class SimulatedNode
 
     internal string ValueDirectory => EraDirectories.GetValuePath(_options.DataDirectory, _era);
 
-    /// <summary>The unique id of the node's data directory; zero before the first start.</summary>
+    /// <summary>
+    /// The unique ID of the node's data directory, which changes when the directory is replaced; zero before the first start.
+    /// </summary>
     internal ulong Incarnation => _storage?.Incarnation ?? 0;
 
     internal ClusterIdentity Identity { get; private set; }
@@ -180,6 +192,7 @@ public sealed partial class SimulatedNode
 
     internal bool IsDurable => _options.Storage == StorageKind.Disk;
 
+    /// <summary>Whether the cluster has registered the node's current data directory, which a node needs before it may vote.</summary>
     internal bool IsDiskBound => RecordedLog?.State.Proven == true;
 
     /// <summary>Whether the node has a process, including one that has failed and has not been cleaned up yet.</summary>
@@ -218,7 +231,7 @@ public sealed partial class SimulatedNode
     public override string ToString() => Name;
 
     /// <summary>Starts the node from the state on its disk.</summary>
-    /// <exception cref="IOException">The disk is damaged.</exception>
+    /// <exception cref="IOException">The data on the disk is corrupt.</exception>
     internal void Start()
     {
         try
@@ -227,7 +240,7 @@ public sealed partial class SimulatedNode
         }
         catch (NewerFormatException) when (InstalledRelease == SimulatedReleases.Older)
         {
-            // The operator does what the error says.
+            // The data is too new for the older release, so upgrade the node, as the error message tells an operator to do.
             _invariants.Features.FoundTooOld(this, InstalledRelease);
             InstalledRelease = SimulatedReleases.Newer;
             StartProcess();
@@ -333,7 +346,7 @@ public sealed partial class SimulatedNode
     }
 
     /// <summary>
-    /// Configures the node to join the cluster of <paramref name="members"/> at its next start instead of founding a new one.
+    /// Configures the node to join the cluster of <paramref name="members"/> at its next start instead of bootstrapping a new one.
     /// </summary>
     internal void JoinAs(ulong clusterId, IReadOnlyList<MemberInfo> members)
     {
@@ -360,7 +373,7 @@ public sealed partial class SimulatedNode
     /// <summary>Returns the checksum of a key's newest value, or null. It never reads the disk.</summary>
     internal uint? ReadChecksum(string key) => DamagedValue.ReadChecksum(Store, key);
 
-    /// <summary>Returns an entry of the core's log. An entry that has left the memory comes from the record of the disk.</summary>
+    /// <summary>Returns an entry of the Raft log. An entry that was evicted from memory is taken from <see cref="RecordedLog"/>.</summary>
     internal Entry GetEntry(long index) => index >= Core.Log.FirstLoadedIndex ? Core.Log[index] : RecordedLog![index];
 
     internal void Pause(TimeSpan duration) => _process?.Pause(duration);

@@ -7,7 +7,10 @@ using Akka.Actor.Internal;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>A process that runs your code beside a <see cref="SimulatedCluster"/>. The cluster can cut it off, pause or crash it.</summary>
+/// <summary>
+/// A simulated application process that runs your code with a client of a <see cref="SimulatedCluster"/>. Create it with the cluster's
+/// <c>StartProgram</c>. The test can then isolate, pause, crash and restart it through the cluster.
+/// </summary>
 public sealed partial class SimulatedProgram
 {
     private const int MaxDescribed = 10;
@@ -45,19 +48,19 @@ public sealed partial class SimulatedProgram
 
     internal UserProcess Current => _process;
 
-    /// <summary>Runs async code in this process, and advances the time until that code ends.</summary>
+    /// <summary>Runs async code in this process, and advances virtual time until the code completes.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <param name="work">The code. Its exception is thrown to the caller.</param>
+    /// <param name="work">The code. If it throws, the exception is rethrown to the caller.</param>
     /// <param name="withinSeconds">The timeout in virtual seconds.</param>
     /// <returns>The result.</returns>
-    /// <exception cref="TimeoutException">The code did not end in time.</exception>
+    /// <exception cref="TimeoutException">The code did not complete in time.</exception>
     public T Run<T>(Func<ProgramContext, Task<T>> work, double withinSeconds = 60) =>
         RunUntilEnded(work, withinSeconds).GetAwaiter().GetResult();
 
-    /// <summary>Runs async code in this process, and advances the time until that code ends.</summary>
-    /// <param name="work">The code. Its exception is thrown to the caller.</param>
+    /// <summary>Runs async code in this process, and advances virtual time until the code completes.</summary>
+    /// <param name="work">The code. If it throws, the exception is rethrown to the caller.</param>
     /// <param name="withinSeconds">The timeout in virtual seconds.</param>
-    /// <exception cref="TimeoutException">The code did not end in time.</exception>
+    /// <exception cref="TimeoutException">The code did not complete in time.</exception>
     public void Run(Func<ProgramContext, Task> work, double withinSeconds = 60) =>
         RunUntilEnded(work, withinSeconds).GetAwaiter().GetResult();
 
@@ -104,7 +107,7 @@ public sealed partial class SimulatedProgram
         ArgumentNullException.ThrowIfNull(work);
         if (!IsRunning) throw new InvalidOperationException($"{Name} is not running; restart it first");
 
-        // The outer task keeps an exception that the work throws before it returns its own task.
+        // The outer task captures an exception that the delegate throws synchronously, before it returns its own task.
         Task<TTask>? started = null;
         var process = _process;
         process.TestActor = InternalCurrentActorCellKeeper.Current;

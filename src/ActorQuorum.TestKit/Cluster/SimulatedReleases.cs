@@ -9,8 +9,8 @@ using ActorQuorum.StateMachine;
 namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
-/// The two releases of a simulated upgrade. The simulator treats deletes as a feature of the newer one, so that clients keep sending a
-/// command that the older one cannot apply.
+/// The two software versions of a simulated rolling upgrade, each described by the commands that it supports. The simulator pretends that
+/// deletes were introduced by the newer version, so that clients keep sending a command that the older version cannot apply.
 /// </summary>
 internal static class SimulatedReleases
 {
@@ -25,8 +25,10 @@ internal static class SimulatedReleases
     public static CommandSet Older { get; } =
         new(FeatureLevel.Current - 1, Newer.Levels.Where(pair => pair.Value < FeatureLevel.Current).ToFrozenDictionary());
 
-    /// <summary>Refuses a log or a snapshot that is too new for <paramref name="release"/>, as its recovery would.</summary>
-    /// <exception cref="NewerFormatException">One of them is too new. The storage is closed.</exception>
+    /// <summary>
+    /// Rejects a log or a snapshot that is too new for <paramref name="release"/>, as the recovery code of that version would.
+    /// </summary>
+    /// <exception cref="NewerFormatException">The log or the snapshot is too new. The storage has been closed.</exception>
     public static void CloseIfNewer(LiveStorage storage, CommandSet release)
     {
         var levels = storage.Durable.Entries.Where(entry => entry.Kind == EntryKind.FeatureLevel);

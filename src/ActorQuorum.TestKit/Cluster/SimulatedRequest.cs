@@ -6,10 +6,15 @@ using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>A request from a simulated client. It completes while the cluster runs.</summary>
+/// <summary>
+/// A request that a test has sent to a node of a <see cref="SimulatedCluster"/>. It completes as the simulation runs, so run the cluster
+/// until <see cref="IsEnded"/> is true and then read <see cref="Result"/> or <see cref="Error"/>.
+/// </summary>
 public sealed class SimulatedRequest
 {
-    /// <summary>A request waits at most a second for the disk. Longer waits would cost a lock's holder its lease too often.</summary>
+    /// <summary>
+    /// Limits a simulated slow read to 2^10 ms, about one second. Longer delays would make lock holders lose their leases too often.
+    /// </summary>
     private const int RequestDoublings = 11;
 
     private readonly ReadOnlyMemory<byte> _payload;
@@ -19,7 +24,7 @@ public sealed class SimulatedRequest
 
     private readonly long _minRevision;
 
-    /// <summary>Creates a request whose answer must have at least the revision <paramref name="minRevision"/>.</summary>
+    /// <summary>Creates a request whose response must have at least the revision <paramref name="minRevision"/>.</summary>
     internal SimulatedRequest(SimulatedNode node, ReadOnlyMemory<byte> payload, long minRevision)
     {
         _minRevision = minRevision;
@@ -63,7 +68,7 @@ public sealed class SimulatedRequest
             Fail(QuorumError.OutcomeUnknown, $"{_node.Name} is gone");
     }
 
-    /// <summary>Gives the request up, as a caller does whose token is cancelled.</summary>
+    /// <summary>Abandons the request, like a caller whose cancellation token is cancelled.</summary>
     internal void Cancel()
     {
         FailIfDisconnected();
@@ -74,11 +79,11 @@ public sealed class SimulatedRequest
 
     private void Answer(CommandResult result)
     {
-        // A client that has timed out ignores the answer.
+        // A client that has timed out ignores the response.
         if (Error is not null) return;
         Core.Invariant.Check(_result is null, "a request was answered twice");
 
-        // A node refuses an unknown command without looking at its state.
+        // The revision of an UnknownCommand rejection is not checked, because the node produces it without reading its state.
         if (result.Revision < _minRevision && result.Code != Refusal.UnknownCommand.Code)
         {
             throw new GuaranteeViolationException(
@@ -93,7 +98,10 @@ public sealed class SimulatedRequest
         Completed?.Invoke();
     }
 
-    /// <summary>Takes the steps of a real node: the cache, then the disk, and a newer view if a value has been freed meanwhile.</summary>
+    /// <summary>
+    /// Executes a read like a real node: first from the cache, then from the disk, and with a new request if compaction has freed the value
+    /// in the meantime.
+    /// </summary>
     private void Read(KeyValueView view, bool mayWait)
     {
         CommandResult? result;

@@ -5,12 +5,14 @@ using ActorQuorum.TestKit.Invariants;
 namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
-/// Stands in for the threads of <see cref="ValueReader"/>. A read continues after a random time, in which its node can compact, reclaim
-/// space or install a snapshot.
+/// Simulates slow reads of values from disk, in place of the threads of <see cref="ValueReader"/>. A read continues after a random delay,
+/// during which its node can compact, reclaim space or install a snapshot. This exposes races between readers and the deletion of files.
 /// </summary>
 internal sealed class SlowReads(SimulatedCluster cluster, SplitMix64 random)
 {
-    /// <summary>Most delays are short, and the longest is four seconds.</summary>
+    /// <summary>
+    /// A delay is at most 2^N ms for a random N below this number, so most delays are short and the longest is four seconds.
+    /// </summary>
     private const int DelayDoublings = 13;
 
     public SplitMix64 Random => random;
@@ -25,10 +27,13 @@ internal sealed class SlowReads(SimulatedCluster cluster, SplitMix64 random)
         cluster.Simulation.After(delay, () => (node.IsRunning && node.Actors == actors ? read : onEnded)?.Invoke());
     }
 
-    /// <summary>Requires a reason for a failed read: a fault has damaged the value, or the node's state no longer has it.</summary>
+    /// <summary>
+    /// Checks that a read which failed because its value was freed had a reason to: the node's current state must no longer contain that
+    /// value.
+    /// </summary>
     public void Check(SimulatedNode node, ValueUnavailableException failure)
     {
-        // OnlyFaultsDamageValues checks the reports of damage.
+        // Failures due to corruption are checked by the invariant OnlyFaultsDamageValues.
         if (failure.Problem != ValueProblem.Gone) return;
         Reached.FreedValues++;
         if (node.Values.Stored.Any(version => ReferenceEquals(version, failure.Value)))

@@ -7,7 +7,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>Encodes commands and decodes results of the key-value store, with strings as keys and values.</summary>
+/// <summary>
+/// Encodes commands and decodes results of the key-value store with strings as keys and values, for the requests of
+/// <see cref="SimulatedCluster"/> and its simulated clients.
+/// </summary>
 internal static class StoredText
 {
     public static ReadOnlyMemory<byte> Put(string key, string value, long lease = 0) =>

@@ -9,30 +9,33 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <summary>Inspects the value files of a node. It bypasses the cache and reports no damage, so the node does not notice it.</summary>
+/// <summary>
+/// Lets the simulator's invariants and faults examine a node's value files and index files (SSTables) for corruption and unreclaimed
+/// garbage. It reads the disk directly, bypassing the cache and the node's corruption reporting, so that it does not influence the run.
+/// </summary>
 internal sealed class ValueInspector(SimulatedNode node)
 {
-    /// <summary>The garbage that may remain even in an empty store, as a fraction of a file.</summary>
+    /// <summary>One sixteenth of a file's size may remain as garbage, even in an empty store.</summary>
     private const int FileDivisor = 16;
 
     private readonly HashSet<int> _damagedFiles = [];
 
-    /// <summary>Null if the node has no process or no disk.</summary>
+    /// <summary>The node's value store, or null if the node has no process or uses in-memory storage.</summary>
     public ValueStore? Store => node.Actors?.View.Values;
 
-    /// <summary>Whether a fault has ever damaged one of the node's value files.</summary>
+    /// <summary>Whether a fault has ever corrupted one of the node's value files.</summary>
     public bool WasDamaged => _damagedFiles.Count > 0;
 
     /// <summary>Whether the node may need a copy of a value from another member, now or after a restart.</summary>
     public bool HasDamage => WasDamaged
         && (!node.IsRunning || HasDamagedIndex || FindUnreadable() is not null || FindUnreadable(node.Snapshot) is not null);
 
-    /// <summary>The versions in the published state whose values are in files.</summary>
+    /// <summary>The key versions in the node's current state whose values are stored in files.</summary>
     public IEnumerable<KeyVersion> Stored => HasDamagedIndex
         ? []
         : node.Actors!.View.State.View.Keys.Versions().Where(version => version.Reference is not null);
 
-    /// <summary>Whether a fault has damaged an index file of the published state.</summary>
+    /// <summary>Whether a fault has corrupted an index file that the node's current state uses.</summary>
     public bool HasDamagedIndex => node.Actors!.View.State.View.Index.Older.Files.Any(IsDamaged);
 
     private IEnumerable<KeyVersion> Unreadable => Stored.Where(version => !IsReadable(Store!, version.Reference!.Value));
@@ -44,7 +47,10 @@ internal sealed class ValueInspector(SimulatedNode node)
     /// <summary>Opens the value files a second time. The caller must dispose the store.</summary>
     public ValueStore Open() => new(node.Disk, node.ValueDirectory, new());
 
-    /// <summary>Returns the location of a snapshot's value that the disk lacks, or null. Injected damage comes last.</summary>
+    /// <summary>
+    /// Returns the location of a value that the snapshot refers to but that cannot be read, or null. A location that no fault has corrupted
+    /// is preferred, because it indicates a bug.
+    /// </summary>
     public long? FindUnreadable(SnapshotFile? snapshot)
     {
         if (snapshot?.References is not { } references) return null;
@@ -65,14 +71,17 @@ internal sealed class ValueInspector(SimulatedNode node)
         return found;
     }
 
-    /// <summary>Describes why the files of a running node are not yet as they must be after the faults, or returns null.</summary>
+    /// <summary>
+    /// Checks the files of a running node after the faults have ended. Describes any remaining corruption, excess of LSM layers or excess
+    /// of garbage, or returns null if there is none.
+    /// </summary>
     public string? FindProblem()
     {
         if (Store is not { } store) return null;
         if (HasDamagedIndex) return $"{node.Name} has a damaged index file";
         if (FindUnreadable() is { } location) return $"{node.Name} cannot read the value in {store.Files.Describe(location)}";
 
-        // A compacted value that is kept for a slow watch cannot be healed, so its file stays.
+        // A compacted value that is retained for a slow watch cannot be repaired, so its file is allowed to remain.
         var kept = Unreadable.Select(version => store.Files.GetPath(ValueFiles.GetNumber(version.Reference!.Value.Location))).ToHashSet();
         var runs = node.Actors!.View.State.View.Index.Older;
         if (runs.All.Length > MergePlanner.MaxLayers) return $"{node.Name} has {runs.All.Length} layers in its index";
@@ -80,7 +89,7 @@ internal sealed class ValueInspector(SimulatedNode node)
         var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Where(file => !kept.Contains(file.Path)).Sum(file => file.Length);
         var usedBytes = runs.IsEmpty ? Stored.Sum(version => version.ValueLength) : node.Actors.View.State.View.Keys.Sizes.DiskBytes;
 
-        // Garbage stays until it pays for writing the index again.
+        // The node reclaims garbage only when the amount justifies rewriting the index, so the allowance grows with the index.
         var indexBytes = runs.IsEmpty ? node.Snapshot?.SizeBytes ?? 0 : runs.UsedBytes;
         return sizeBytes > (2 * usedBytes) + (indexBytes / ValueReclaimer.GarbageDivisor) + (store.Options.FileBytes / FileDivisor)
             ? $"{node.Name} has {sizeBytes} bytes of value files for {usedBytes} bytes of values"

@@ -2,6 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace ActorQuorum.TestKit.Processes;
 
+// Obsolete names of the latency bounds, kept so that existing tests still compile.
 public sealed partial record DiskLatency
 {
     [Obsolete("Use Min.", DiagnosticId = Obsoletion.Id)]

@@ -2,7 +2,10 @@ using Current = ActorQuorum.TestKit.Processes.DiskLatency;
 
 namespace ActorQuorum.TestKit.Hosting;
 
-/// <summary>Converts to and from <see cref="Current"/>.</summary>
+/// <summary>
+/// The latency range of a simulated disk, in its former namespace. It is kept so that existing tests compile, and converts implicitly to
+/// and from its replacement, <see cref="Current"/>.
+/// </summary>
 [Obsolete("Use ActorQuorum.TestKit.Processes.DiskLatency.", DiagnosticId = Obsoletion.Id)]
 public sealed record DiskLatency(TimeSpan Least, TimeSpan Most)
 {

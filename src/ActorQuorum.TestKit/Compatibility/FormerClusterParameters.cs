@@ -3,8 +3,9 @@ using ActorQuorum.TestKit.Network;
 namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
-/// Serves calls that pass <c>patienceSeconds</c> by name, or a rule for <see cref="MessageOnTheWay"/>. The compiler prefers the
-/// cluster's own methods for all other calls.
+/// Obsolete overloads of <see cref="SimulatedCluster"/> methods, which keep existing tests compiling if they pass <c>patienceSeconds</c> by
+/// name or use a rule for <see cref="MessageOnTheWay"/>. They are extension methods, so the compiler prefers the cluster's own methods for
+/// all other calls.
 /// </summary>
 public static class FormerClusterParameters
 {

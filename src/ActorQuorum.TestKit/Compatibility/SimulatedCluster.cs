@@ -2,6 +2,7 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster;
 
+// Obsolete member names, kept so that existing tests still compile.
 public sealed partial class SimulatedCluster
 {
     [Obsolete("Use SimulationReport.Coverage.", DiagnosticId = Obsoletion.Id)]

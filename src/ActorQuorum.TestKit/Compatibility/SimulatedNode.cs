@@ -1,5 +1,6 @@
 namespace ActorQuorum.TestKit.Cluster;
 
+// Obsolete member names, kept so that existing tests still compile.
 public sealed partial class SimulatedNode
 {
     [Obsolete("Use CanVote.", DiagnosticId = Obsoletion.Id)]

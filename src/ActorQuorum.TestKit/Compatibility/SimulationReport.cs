@@ -2,6 +2,7 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit;
 
+// Obsolete member names, kept so that existing tests still compile.
 public sealed partial record SimulationReport
 {
     [Obsolete("Use VirtualTime.", DiagnosticId = Obsoletion.Id)]

@@ -1,5 +1,6 @@
 namespace ActorQuorum.TestKit.Voting;
 
+// Obsolete member names, kept so that existing tests still compile.
 public sealed partial record VotingSimulationReport
 {
     [Obsolete("Use VirtualTime.", DiagnosticId = Obsoletion.Id)]

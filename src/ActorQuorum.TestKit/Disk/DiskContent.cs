@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Disk;
 
-/// <summary>The contents of one file, in two versions: what a read returns now, and what would survive a power failure.</summary>
+/// <summary>
+/// The contents of one file on a <see cref="SimulatedDisk"/>, in two versions: what a read returns now (the page cache), and what would
+/// survive a power failure.
+/// </summary>
 internal sealed class DiskContent
 {
     private const int SectorBytes = 512;
@@ -14,7 +17,9 @@ internal sealed class DiskContent
 
     private int _preparedEnd;
 
-    /// <summary>A power failure brings these zeros back, unless their removal was flushed.</summary>
+    /// <summary>
+    /// The end of the preallocated zeros as of the last flush. A power failure restores them, unless their removal was flushed.
+    /// </summary>
     private int _durablePreparedEnd;
 
     public int Length { get; private set; }

@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Disk;
 
-/// <summary>Compares paths in the same order on every system. Windows spells one path with either separator.</summary>
+/// <summary>
+/// Path comparison for the <see cref="SimulatedDisk"/>. On Windows it treats both directory separators as equal, so that paths sort in the
+/// same order, and a seed gives the same run, on every operating system.
+/// </summary>
 internal static class DiskPaths
 {
     public static StringComparer Comparer { get; } = OperatingSystem.IsWindows() ? new AnySeparator() : StringComparer.Ordinal;

@@ -1,14 +1,15 @@
 namespace ActorQuorum.TestKit.Disk;
 
 /// <summary>
-/// Windows' rules for files that are opened with the product's sharing modes. A file has at most one writer. An open file can be renamed
-/// or deleted, but not replaced, and its name stays taken until the last handle is closed.
+/// Tracks the open handles of a <see cref="SimulatedDisk"/>, and enforces the rules that Windows applies to ActorQuorum's file sharing
+/// modes. A file has at most one writer. An open file can be renamed or deleted, but not replaced, and its name cannot be reused until the
+/// last handle is closed.
 /// </summary>
 internal sealed class FileSharing
 {
     private readonly List<Handle> _handles = [];
 
-    /// <summary>The limit for file descriptors. A node must stay below it by itself.</summary>
+    /// <summary>The file descriptor limit. A node must budget its open files so that it never reaches this limit.</summary>
     public int MaxHandles { get; set; } = int.MaxValue;
 
     public int HandleCount => _handles.Count;
@@ -50,8 +51,10 @@ internal sealed class FileSharing
     }
 }
 
-/// <summary>The product broke a rule of <see cref="FileSharing"/>. Unlike other disk errors, this is always a bug.</summary>
+/// <summary>Thrown when a node violates a rule of <see cref="FileSharing"/>. Unlike other disk errors, this is always a bug.</summary>
 internal sealed class SharingViolationException(string message) : IOException(message);
 
-/// <summary>The product opened too many files. This is no <see cref="IOException"/>, because the node would take that for damage.</summary>
+/// <summary>
+/// Thrown when a node opens too many files. It is deliberately not an <see cref="IOException"/>, which the node would treat as corruption.
+/// </summary>
 internal sealed class OutOfDescriptorsException(string message) : InvalidOperationException(message);

@@ -1,27 +1,28 @@
 namespace ActorQuorum.TestKit.Disk;
 
 /// <summary>
-/// The programs that open a node's files on Windows, such as backups and virus scanners. Nobody can delete, rename or replace a file that
-/// they hold. Some do not let anybody open it for writing either.
+/// Simulates other processes that hold a node's files open on Windows, such as backup tools and virus scanners. A held file cannot be
+/// deleted, renamed or replaced, and some holds also prevent opening it for writing. <see cref="SimulatedDisk"/> consults this class before
+/// each such operation.
 /// </summary>
 internal sealed class OtherPrograms
 {
-    private readonly SortedDictionary<string, (TimeSpan Left, bool AllowsWriters)> _holds = new(DiskPaths.Comparer);
+    private readonly SortedDictionary<string, (TimeSpan Remaining, bool AllowsWriters)> _holds = new(DiskPaths.Comparer);
     private readonly SortedSet<string> _undeleted = new(DiskPaths.Comparer);
 
     /// <summary>Called with the path of a file that the node has written and closed.</summary>
     public Action<string>? Written { get; set; }
 
-    /// <summary>Called when the node begins to wait in order to delete a file, with the time that this will take.</summary>
+    /// <summary>Called when the node starts a blocking delete of a held file, with the time until the file is released.</summary>
     public Action<string, TimeSpan>? DeleteWaits { get; set; }
 
     /// <summary>The files that the running process has failed to delete.</summary>
     public IReadOnlyCollection<string> Undeleted => _undeleted;
 
-    /// <summary>How often a call has found a file held.</summary>
+    /// <summary>The number of file operations that were rejected because the file was held.</summary>
     public int Refusals { get; private set; }
 
-    /// <summary>How long the node has waited in all.</summary>
+    /// <summary>The total time that the node has waited for held files.</summary>
     public TimeSpan Waited { get; private set; }
 
     public void Hold(string path, TimeSpan time, bool allowsWriters = true) => _holds.TryAdd(path, (time, allowsWriters));
@@ -32,12 +33,14 @@ internal sealed class OtherPrograms
     {
         foreach (var (path, hold) in _holds.ToArray())
         {
-            if (hold.Left <= time) _holds.Remove(path);
-            else _holds[path] = hold with { Left = hold.Left - time };
+            if (hold.Remaining <= time) _holds.Remove(path);
+            else _holds[path] = hold with { Remaining = hold.Remaining - time };
         }
     }
 
-    /// <summary>A simulated job takes no time, so the holds get shorter instead.</summary>
+    /// <summary>
+    /// Simulates a wait by the node. Virtual time cannot advance during a disk operation, so the remaining hold times are reduced instead.
+    /// </summary>
     public void Wait(TimeSpan time)
     {
         Waited += time;
@@ -57,7 +60,7 @@ internal sealed class OtherPrograms
 
     public void OnDeleteWaits(string path)
     {
-        if (_holds.TryGetValue(path, out var hold)) DeleteWaits?.Invoke(path, hold.Left);
+        if (_holds.TryGetValue(path, out var hold)) DeleteWaits?.Invoke(path, hold.Remaining);
     }
 
     public void OnReplaced(string path) => _undeleted.Remove(path);

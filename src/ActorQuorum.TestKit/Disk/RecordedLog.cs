@@ -5,7 +5,10 @@ using ActorQuorum.Durability.Log;
 
 namespace ActorQuorum.TestKit.Disk;
 
-/// <summary>Records what was written to a node's log and flushed, so that invariants need not trust the node.</summary>
+/// <summary>
+/// Wraps a simulated node's write-ahead log and records what was written and flushed. The invariants use this record as the ground truth of
+/// what is durable, so that they need not trust the node's own state.
+/// </summary>
 internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnumerable<Entry> entries, Func<TimeSpan> now) : ILogStore
 {
     private const int CheckedTrims = 3;
@@ -18,7 +21,10 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
     private readonly List<Entry> _entries = [.. entries];
     private LogBase _base = recovered.Base;
 
-    /// <summary>Checks the first few trims after a truncation, because the truncation may refer to a deleted segment.</summary>
+    /// <summary>
+    /// Runs a trim (the deletion of old segments) and checks that the log is still recoverable. It is used for the first few trims after a
+    /// truncation, because the truncation's record may refer to a deleted segment.
+    /// </summary>
     public Action<Action>? CheckTrim { get; init; }
 
     public HardState State { get; private set; } = recovered.State;
@@ -34,7 +40,8 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
     public IReadOnlyList<long> Terms => _entries.ConvertAll(entry => entry.Term);
 
     /// <summary>
-    /// The number of flushed log bytes, according to the latest sync mark on disk. Only marks written since the last restart count.
+    /// The number of log bytes that the latest sync mark on disk covers. A sync mark is a log record which states how much of the log had
+    /// been flushed. Only marks written since the last restart count.
     /// </summary>
     public long MarkedBytes { get; private set; }
 

@@ -3,19 +3,21 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.TestKit.Disk;
 
 /// <summary>
-/// An in-memory disk that can lose unflushed data, tear writes, fill up, fail and become corrupted. The seed determines what
-/// survives a crash. It enforces the rules of <see cref="FileSharing"/>. This class is not thread-safe.
+/// The in-memory file system of a simulated node. It can lose unflushed data, tear writes, fill up, fail and become corrupt, and the seed
+/// determines what survives a crash. It enforces the rules of <see cref="FileSharing"/>. This class is not thread-safe.
 /// </summary>
 internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxValue) : IFileSystem
 {
-    /// <summary>The space that other programs leave. Setting it gives the disk this size, without other files.</summary>
+    /// <summary>
+    /// The space available to the node. Setting it also sets the total size of the disk, as if there were no other files.
+    /// </summary>
     public long CapacityBytes
     {
         get;
         set => field = _sizeBytes = value;
     } = capacityBytes;
 
-    /// <summary>Whether other code in the process has taken all descriptors.</summary>
+    /// <summary>Whether opening a file fails, as when other code in the process has used up all file descriptors.</summary>
     public bool RefusesToOpen { get; set; }
 
     private readonly DiskRandom _random = new(seed);
@@ -41,19 +43,24 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public long UsedBytes => (_hasLinks ? _names.Values.Distinct() : _names.Values).Sum(content => (long)content.Length);
 
-    /// <summary>Gets the description of each call that changes the disk. If it returns true, the power fails before that call.</summary>
+    /// <summary>
+    /// Called with a description of each operation that changes the disk. If it returns true, the power fails before that operation.
+    /// </summary>
     public Func<string, bool>? LosesPowerAt { get; set; }
 
     /// <summary>Called with the path of a file when a write to it finds the disk full.</summary>
     public Action<string>? Overflowed { get; set; }
 
     /// <summary>
-    /// If set, the disk has the rules of Windows. Other programs hold files, and flushing a directory does nothing. Changes of names reach
-    /// the disk in their order, when a rename is written through or a new file is flushed.
+    /// If set, the disk behaves like Windows: other processes can hold files, and flushing a directory has no effect. Directory changes
+    /// become durable in order, when a write-through rename happens or a new file is flushed.
     /// </summary>
     public OtherPrograms? Windows { get; set; }
 
-    /// <summary>False is a control for tests: renames on Windows are then as lazy as <see cref="File.Move(string, string)"/>.</summary>
+    /// <summary>
+    /// Whether renames are write-through on Windows. Tests set it to false as a negative control, which makes a rename no more durable than
+    /// <see cref="File.Move(string, string)"/>.
+    /// </summary>
     public bool WritesRenamesThrough { get; init; } = true;
 
     public string[] Paths => [.. _names.Keys];
@@ -68,7 +75,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     }
 
     /// <summary>Makes the next file flush fail. The unflushed data stays readable, but never becomes durable.</summary>
-    /// <param name="suffix">Only a file whose name ends like this fails.</param>
+    /// <param name="suffix">Limits the fault to files whose name ends with this suffix.</param>
     public void FailNextFlush(string suffix = "") => _failingSuffix = suffix;
 
     /// <summary>Cancels the faults that have not happened yet.</summary>
@@ -83,7 +90,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public void Truncate(string path, long length) => _names[path].Truncate(length);
 
-    /// <summary>Deletes a file behind the back of the node. Its open handles still work.</summary>
+    /// <summary>Deletes a file as an external process would, without the node's knowledge. Open handles to the file still work.</summary>
     public DiskContent Unlink(string path)
     {
         _names.Remove(path, out var content);
@@ -239,7 +246,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public long GetSizeBytes(string directory) => _sizeBytes;
 
-    /// <summary>Lets other files take all space but a rest.</summary>
+    /// <summary>Simulates other files filling the disk, so that only <paramref name="freeBytes"/> remain free.</summary>
     public void Fill(long freeBytes)
     {
         var sizeBytes = _sizeBytes;
@@ -334,7 +341,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             ThrowIfNotWritable();
             disk.Step("prepare " + path);
 
-            // The zeros count as used only after a crash, when they must not overfill a small disk.
+            // Preallocated zeros count as used space only after a crash. Skip them on a nearly full disk, which they could then overfill.
             if (disk.GetFreeBytes(path) > 4L * bytes) content.Prepare(bytes);
         }
 

@@ -3,7 +3,7 @@ namespace ActorQuorum.TestKit.Events;
 /// <summary>An event of a simulated cluster: a <see cref="MemberMessage"/> has arrived or was lost, or a role has changed.</summary>
 public interface IClusterEvent;
 
-/// <summary>A node has changed its role. As in the node's log, asking for pre-votes is no change.</summary>
+/// <summary>A node has changed its role. As in the node's log, starting a pre-vote does not count as a change.</summary>
 /// <param name="Node">The node's name.</param>
 /// <param name="From">The previous role.</param>
 /// <param name="To">The new role.</param>

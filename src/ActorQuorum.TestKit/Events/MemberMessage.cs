@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Events;
 
-/// <summary>Describes a message between two members. A kind of message that has no derived type has this one.</summary>
+/// <summary>
+/// Describes a message between two members of a simulated cluster, for use in a test's subscriptions and its drop and delay rules. Messages
+/// for which there is no derived type are described by this base type.
+/// </summary>
 public record MemberMessage : IClusterEvent
 {
     /// <summary>The sender's name.</summary>
@@ -19,7 +22,7 @@ public sealed record RequestVote : MemberMessage
     /// <summary>The sender's term.</summary>
     public long Term { get; init; }
 
-    /// <summary>Whether this is a pre-vote, which changes no term.</summary>
+    /// <summary>Whether this is a pre-vote, which does not increase any term.</summary>
     public bool IsPreVote { get; init; }
 
     /// <summary>The last index in the sender's log.</summary>
@@ -29,13 +32,13 @@ public sealed record RequestVote : MemberMessage
     public long LastLogTerm { get; init; }
 }
 
-/// <summary>Answers <see cref="RequestVote"/>.</summary>
+/// <summary>The response to <see cref="RequestVote"/>.</summary>
 public sealed record RequestVoteReply : MemberMessage
 {
     /// <summary>The sender's term.</summary>
     public long Term { get; init; }
 
-    /// <summary>Whether this is a pre-vote, which changes no term.</summary>
+    /// <summary>Whether this is a pre-vote, which does not increase any term.</summary>
     public bool IsPreVote { get; init; }
 
     /// <summary>Whether the sender gives its vote.</summary>
@@ -58,7 +61,7 @@ public sealed record AppendEntries : MemberMessage
     public long CommitIndex { get; init; }
 }
 
-/// <summary>Answers <see cref="AppendEntries"/>.</summary>
+/// <summary>The response to <see cref="AppendEntries"/>.</summary>
 public sealed record AppendEntriesReply : MemberMessage
 {
     /// <summary>The sender's term.</summary>
@@ -81,14 +84,14 @@ public sealed record Heartbeat : MemberMessage
     public long CommitIndex { get; init; }
 }
 
-/// <summary>Answers <see cref="Heartbeat"/>.</summary>
+/// <summary>The response to <see cref="Heartbeat"/>.</summary>
 public sealed record HeartbeatReply : MemberMessage
 {
     /// <summary>The sender's term.</summary>
     public long Term { get; init; }
 }
 
-/// <summary>The leader hands over, and tells its successor to start an election.</summary>
+/// <summary>The leader transfers its leadership by telling its successor to start an election.</summary>
 public sealed record TimeoutNow : MemberMessage
 {
     /// <summary>The sender's term.</summary>
@@ -118,7 +121,7 @@ public sealed record SnapshotChunk : MemberMessage
     public int SizeBytes { get; init; }
 }
 
-/// <summary>Answers <see cref="SnapshotOffer"/> and <see cref="SnapshotChunk"/>.</summary>
+/// <summary>The response to <see cref="SnapshotOffer"/> and <see cref="SnapshotChunk"/>.</summary>
 public sealed record SnapshotProgress : MemberMessage
 {
     /// <summary>All bytes before this position have arrived.</summary>
@@ -128,5 +131,8 @@ public sealed record SnapshotProgress : MemberMessage
 /// <summary>A follower passes one or more requests of its clients to the leader.</summary>
 public sealed record Forward : MemberMessage;
 
-/// <summary>Answers <see cref="Forward"/>. A follower often answers a put without it, when it applies the entry.</summary>
+/// <summary>
+/// The response to <see cref="Forward"/>. A follower often completes a put without waiting for this message, as soon as it applies the
+/// entry.
+/// </summary>
 public sealed record ForwardReply : MemberMessage;

@@ -5,7 +5,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Events;
 
-/// <summary>Tells a test's actors about the events of a cluster. It draws no random number, so a subscription changes no run.</summary>
+/// <summary>
+/// Publishes the events of a simulated cluster to the test's actors that have subscribed to them. It consumes no random numbers, so
+/// subscribing does not change the run.
+/// </summary>
 internal sealed class Subscriptions(Simulation simulation)
 {
     private readonly List<(IActorRef Subscriber, Func<IClusterEvent, bool> Matches)> _all = [];

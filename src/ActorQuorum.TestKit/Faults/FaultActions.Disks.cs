@@ -5,7 +5,8 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <content>Disk and memory faults.</content>
+// The disk and memory faults of the simulator: slow, hung, full and lost disks, failed flushes, and corruption of the log or of a value in
+// memory.
 internal sealed partial class FaultActions
 {
     private const int MinLogBytesToDamage = 4096;
@@ -26,7 +27,10 @@ internal sealed partial class FaultActions
         node.Machine.HangDisk(duration, isOnlyLog);
     }
 
-    /// <summary>Draws a slowness between that of a healthy disk and that of a hung one. Half of the disks vary widely.</summary>
+    /// <summary>
+    /// Slows a disk down by a random amount, anywhere between a healthy disk and a hung one. Half of the time the latency also varies
+    /// widely between operations.
+    /// </summary>
     private void SlowDown(SimulatedNode node, TimeSpan duration)
     {
         var max = MinSlowLatency * (1 << (int)random.Below(SlowDiskDoublings));
@@ -35,14 +39,19 @@ internal sealed partial class FaultActions
         after(duration, () => node.DiskLatency = DiskLatency.Fast);
     }
 
-    /// <summary>The next flush is nearly always the log's, so half of the faults wait for the flush of a value file.</summary>
+    /// <summary>
+    /// Makes a flush fail. The next flush is nearly always the log's, so half of the faults target the next flush of a value file instead.
+    /// </summary>
     private void FailFlush(SimulatedNode node)
     {
         cluster.FailNextFlush(node);
         if (node.Values.Store is { Files.IsEmpty: false } && random.Below(2) == 0) node.Disk.FailNextFlush(ValueFiles.Suffix);
     }
 
-    /// <summary>Waits for a retired file, and cuts the power while values move, a snapshot is written, or files are deleted.</summary>
+    /// <summary>
+    /// Cuts the power during space reclamation. It polls until the node is writing an index file or has marked a value file for deletion,
+    /// so that the crash hits while values are being moved, a snapshot is being written or files are being deleted.
+    /// </summary>
     private void InterruptReclaim(SimulatedNode node, TimeSpan deadline, TimeSpan duration)
     {
         if (cluster.Now >= deadline || node.Values.Store is not { } store) return;
@@ -80,8 +89,8 @@ internal sealed partial class FaultActions
     }
 
     /// <summary>
-    /// Corrupts a log. Half of the time the node is isolated first, so that its log is idle and even the last batch is marked as
-    /// durable.
+    /// Corrupts a log. If the fault is long enough, the node is isolated first, so that its log becomes idle and a sync mark (a record that
+    /// the preceding bytes are durable) covers even the last batch.
     /// </summary>
     private void DamageLog(SimulatedNode node, TimeSpan duration)
     {
@@ -95,7 +104,9 @@ internal sealed partial class FaultActions
         BeginNetworkFault(() => cluster.Isolate(node), IsolationTime);
     }
 
-    /// <summary>Crashes a node and corrupts its log. The node must refuse to start, because it has lost acknowledged entries.</summary>
+    /// <summary>
+    /// Crashes a node and flips a bit in its log. The node must then fail to start, because it has lost acknowledged entries.
+    /// </summary>
     private void DamageLog(SimulatedNode node)
     {
         if (!MayLoseDisk(node) || !node.IsDurable) return;
@@ -148,7 +159,7 @@ internal sealed partial class FaultActions
     /// </summary>
     private void FlipBit(SimulatedNode node)
     {
-        // Require an odd number of members. Snapshots can spread the damage, and a tie would not show which state is correct.
+        // Require an odd number of members. Snapshots can spread the corruption, and a tie would not show which state is correct.
         if (!MayLoseDisk(node) || cluster.Members.Count % 2 == 0) return;
         if (node.Read(DamagedValue.Key) is not null)
         {

@@ -2,7 +2,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <content>Faults during a membership change.</content>
+// The simulator's fault that interrupts a membership change during joint consensus.
 internal sealed partial class FaultActions
 {
     private static readonly TimeSpan InterruptionPeriod = TimeSpan.FromSeconds(15);

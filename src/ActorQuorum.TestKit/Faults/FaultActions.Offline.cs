@@ -3,7 +3,8 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <content>Changes to the data directory of a stopped node. To the cluster, each change looks like a lost disk.</content>
+// The simulator's faults that replace a node's data directory: deleted log files, a reset, and going solo (forming a new single-node
+// cluster, like etcd's --force-new-cluster). To the cluster, each of them looks like a lost disk.
 internal sealed partial class FaultActions
 {
     private const int CrashModes = 5;

@@ -6,7 +6,13 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <summary>Begins and ends each kind of fault.</summary>
+/// <summary>
+/// Implements each <see cref="FaultKind"/> on a simulated cluster. The <see cref="Nemesis"/> (the random fault injector) chooses a fault, a
+/// node and a duration, and this class starts the fault and schedules its end.
+/// </summary>
+/// <param name="cluster">The cluster.</param>
+/// <param name="random">The source of the fault's random parameters.</param>
+/// <param name="after">Schedules an action after a virtual delay. The action is skipped if the fault phase has ended by then.</param>
 internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after)
 {
     private const int LatencyDoublings = 9;
@@ -196,7 +202,10 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     private void RecordDelay(SimulatedNode node, TimeSpan duration) =>
         _delayedUntil[node.Number] = new[] { cluster.Now + duration, _delayedUntil.GetValueOrDefault(node.Number) }.Max();
 
-    /// <summary>Sets a clock that stays wrong to the end of the run, because progress must not depend on it.</summary>
+    /// <summary>
+    /// Makes the node's wall clock wrong for the rest of the run, including the liveness phase, because progress must not depend on
+    /// wall-clock time.
+    /// </summary>
     private void SetWallClock(SimulatedNode node)
     {
         var error = random.Below(2) == 0 ? TimeSpan.FromHours(1) : random.Between(TimeSpan.Zero, MaxWallClockError);

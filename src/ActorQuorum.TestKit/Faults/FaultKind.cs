@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Faults;
 
-/// <summary>The faults that a <see cref="Nemesis"/> injects.</summary>
+/// <summary>The kinds of fault that a <see cref="Nemesis"/> injects into a simulated cluster.</summary>
 public enum FaultKind
 {
     /// <summary>A process dies. Its written data stays in the operating system's cache.</summary>
@@ -33,7 +33,7 @@ public enum FaultKind
     /// <summary>A flush fails. The node must stop itself.</summary>
     FlushFailure,
 
-    /// <summary>A disk fills up. Writes are refused, and then the node must stop itself.</summary>
+    /// <summary>A disk fills up. Writes fail, and the node must then stop itself.</summary>
     FullDisk,
 
     /// <summary>A clock is up to five percent too fast or too slow.</summary>
@@ -44,22 +44,21 @@ public enum FaultKind
     /// </summary>
     Wipe,
 
-    /// <summary>Durable bytes of a stopped node are corrupted. The node must refuse to start, and its disk is then replaced.</summary>
+    /// <summary>Durable bytes in a stopped node's log are corrupted. The node must fail to start, and its disk is then replaced.</summary>
     DamageLog,
 
     /// <summary>The former name of <see cref="DamageLog"/>. It is declared second, so that <c>ToString</c> returns the new name.</summary>
     [Obsolete("Use DamageLog.", DiagnosticId = Obsoletion.Id)]
     Rot = DamageLog,
 
-    /// <summary>A process is starved of CPU time, so that each actor turn is delayed by up to 80 ms.</summary>
+    /// <summary>A process is starved of CPU time, so that each run of an actor's mailbox is delayed by up to 80 ms.</summary>
     Starvation,
 
-    /// <summary>A leader is asked to hand over its leadership.</summary>
+    /// <summary>A leader is asked to transfer its leadership.</summary>
     HandOver,
 
     /// <summary>
-    /// A node shuts down gracefully, as with the <c>q</c> command: it hands over leadership, finishes its requests and closes its
-    /// log. Then it restarts.
+    /// A node shuts down gracefully: it transfers its leadership, finishes its requests and closes its log. Then it restarts.
     /// </summary>
     CleanStop,
 
@@ -109,7 +108,10 @@ public enum FaultKind
     /// <summary>A leader sends its snapshot to a member that may not need it, or whose disk has not acknowledged its last writes.</summary>
     StraySnapshot,
 
-    /// <summary>One actor of a node does not run while the others do. If the node leads, it loses and regains its leadership.</summary>
+    /// <summary>
+    /// One actor of a node is suspended while the others keep running. If the node is the leader, it loses and regains its leadership
+    /// meanwhile.
+    /// </summary>
     StalledActor,
 
     /// <summary>

@@ -3,17 +3,27 @@ using ActorQuorum.Core;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <summary>Removes the faults that a run cannot survive, or that would have no effect on it.</summary>
+/// <summary>
+/// Chooses the kinds of fault that a <see cref="SimulationRun"/> may use. It removes combinations that no cluster could survive, and faults
+/// that would have no effect with the run's settings.
+/// </summary>
 internal static class FaultSelection
 {
     private const int SeedsPerBitFlips = 3;
 
-    /// <summary>
-    /// Never combines bit flips with membership changes or solo nodes. A damaged leader could pass its state to new members,
-    /// which would then outvote the intact members. A solo node has no peers to compare its state with.
-    /// An old copy is excluded with membership changes, because a member that is added again is trusted with whatever directory it has.
-    /// So are damaged values and lost files, because the members with the intact copies could be removed.
-    /// </summary>
+    /// <summary>Returns the allowed faults.</summary>
+    /// <remarks>
+    /// <list type="bullet">
+    /// <item>Bit flips in memory are not combined with membership changes, because a corrupt leader could pass its state to new members,
+    /// which would then outvote the intact ones.</item>
+    /// <item>Bit flips are not combined with faults that split off a single-node cluster, because that node has no peers to compare its
+    /// state with.</item>
+    /// <item>Restoring a stale copy is not combined with membership changes, because a re-added member is trusted with whatever data
+    /// directory it has.</item>
+    /// <item>Corrupt values and lost files are not combined with membership changes, because the members with the intact copies could be
+    /// removed.</item>
+    /// </list>
+    /// </remarks>
     public static ImmutableArray<FaultKind> GetAllowed(SimulationOptions options, bool hasValueFiles)
     {
         var faults = hasValueFiles ? options.Faults : options.Faults.RemoveAll(NeedsValueFiles);

@@ -3,18 +3,21 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <summary>Deletes the current log segment of a running node, or its whole log. Once the node has stopped, its disk is replaced.</summary>
+/// <summary>
+/// The simulator's <see cref="FaultKind.LoseFiles"/> fault: deletes the current log segment of a running node, or its whole log. The node
+/// must notice this and stop without appending to the deleted file. Its disk is then replaced and it restarts.
+/// </summary>
 internal sealed class FileLossFault(
     SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions, SimulatedNode node)
 {
     private static readonly TimeSpan s_pollPeriod = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Another fault can keep the node from running its check.</summary>
+    /// <summary>How long to wait for the node to stop. Another fault, such as a pause, can keep it from noticing the deletion.</summary>
     private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(3);
 
     private Func<bool> _hasGrown = static () => false;
 
-    /// <summary>Returns false if the node has no log.</summary>
+    /// <summary>Deletes the files. Returns false if the node has no log.</summary>
     public bool TryBegin(TimeSpan downtime)
     {
         if (node.Disk.FilesUnder(node.LogDirectory) is not [.., var current] segments) return false;
@@ -28,7 +31,7 @@ internal sealed class FileLossFault(
         return true;
     }
 
-    /// <summary>Replaces the disk, unless that has been done.</summary>
+    /// <summary>Checks that the node has not written to the deleted segment, and replaces its disk. A second call does nothing.</summary>
     public void End()
     {
         if (!node.HasLostFiles) return;

@@ -151,7 +151,9 @@ internal sealed class MemberChanges
         }
     }
 
-    /// <summary>Whether any voter has lost its disk. The voter being removed is ignored if it is running solo.</summary>
+    /// <summary>
+    /// Whether any voter has lost its disk. The voter being removed is ignored if it has left to run as a single-node cluster.
+    /// </summary>
     private bool HasLostDisk(Membership members, MemberId removedId) => members.Voters.Select(voter => FindNode(voter.Id)).Any(
         node => node is not { IsDiskBound: true } && (node?.SoloNode is null || node.Id != removedId));
 

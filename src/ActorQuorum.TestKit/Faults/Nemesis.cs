@@ -6,8 +6,9 @@ using ActorQuorum.TestKit.Disk;
 namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
-/// Injects random faults, reproducibly from a seed. Each seed disables some faults and weights the rest differently (swarm
-/// testing: Groce et al., 2012), because one kind of fault can mask the bugs that another would expose.
+/// Injects random faults into a <see cref="SimulatedCluster"/>, reproducibly from a seed. The name comes from Jepsen. Each seed disables
+/// some faults and weights the rest differently (swarm testing: Groce et al., 2012), because one kind of fault can mask the bugs that
+/// another would expose.
 /// </summary>
 public sealed partial class Nemesis
 {

@@ -3,7 +3,11 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <summary>Copies a node's data directory, and later restarts the node from that copy.</summary>
+/// <summary>
+/// The simulator's <see cref="FaultKind.OldCopy"/> fault: copies a node's data directory and later restarts the node from that stale copy,
+/// as after restoring a virtual machine snapshot. Half of the time the node is reset in between, so that the copy belongs to a directory
+/// that the cluster has already replaced.
+/// </summary>
 internal sealed class OldCopyFault(
     SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions, SimulatedNode node)
 {
@@ -35,13 +39,14 @@ internal sealed class OldCopyFault(
         if (!node.HasProcess && (copy.Incarnation != node.Incarnation || IsHarmlessToForget(copy))) cluster.RestoreCopy(node, copy);
         actions.StartNode(node);
 
-        // An election lets the old directory vote before any leader has told it that it is outdated.
+        // Force an election, in which the stale node can vote before any leader has told it that its data is outdated.
         if (random.Below(2) == 0 && cluster.Leader is { } leader) actions.Begin(FaultKind.Crash, leader, duration);
     }
 
     /// <summary>
-    /// Whether the node forgets no vote, and no entry that a majority needs. A new leader cannot tell an older copy from a member that is
-    /// behind, so no algorithm is safe beyond this limit (docs/internals/protocols.md, "Members in trouble").
+    /// Whether rolling back to the copy loses no vote, and no entry that a majority depends on. The fault is limited to that case, because
+    /// a new leader cannot distinguish a rolled-back member from a lagging one, so no algorithm is safe beyond it (see
+    /// docs/internals/protocols.md).
     /// </summary>
     private bool IsHarmlessToForget(DirectoryCopy copy) =>
         node.RecordedLog is { } log && log.State.Term == copy.State.Term && log.State.Vote == copy.State.Vote

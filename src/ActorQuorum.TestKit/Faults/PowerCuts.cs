@@ -6,7 +6,11 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <summary>Cuts the power of a node at one of its disk calls, and often again at a call of its next start.</summary>
+/// <summary>
+/// Crash-point testing for the simulator: repeatedly cuts the power of a random node just before a specific disk operation, and often again
+/// during the recovery that follows. This reaches short windows, such as the one between a rename and the directory flush, that randomly
+/// timed crashes would miss.
+/// </summary>
 internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions)
 {
     private const int MaxPassedCalls = 4;
@@ -15,11 +19,17 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan s_maxDowntime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Nearly all calls write or flush the log, so a cut first draws a word of the call that it waits for.</summary>
+    /// <summary>
+    /// Each power cut targets an operation whose description contains one of these words, chosen at random. Otherwise nearly every cut
+    /// would hit a write or flush of the log. The empty string matches any operation.
+    /// </summary>
     private static readonly string[] s_calls =
         ["", "create", "rename", "delete", "delete", "directory", "snapshot", ValueFiles.Suffix, ValueFiles.IndexSuffix];
 
-    /// <summary>Lets the power fail at a later call of a node. The caller must then crash the node, after that call has ended.</summary>
+    /// <summary>
+    /// Arranges for the power to fail at a later disk operation of a node, and calls <paramref name="failed"/> when it does. The caller
+    /// must then crash the node, after that operation has returned.
+    /// </summary>
     public static void Aim(SimulatedCluster cluster, SplitMix64 random, SimulatedNode node, Func<bool> mayFail, Action failed)
     {
         var word = s_calls[random.Below(s_calls.Length)];
@@ -34,7 +44,7 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
         };
     }
 
-    /// <summary>In half of all cases, starts a crashed node and cuts its power again.</summary>
+    /// <summary>Half of the time, restarts a crashed node and cuts its power again during recovery.</summary>
     public static void InterruptStart(SimulatedCluster cluster, SplitMix64 random, SimulatedNode node)
     {
         if (random.Below(2) == 0) return;
@@ -45,7 +55,7 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
         }
         catch (IOException failure)
         {
-            // Any other cause also fails the next start.
+            // Ignoring the exception hides no bug, because any cause other than the power cut also fails the next start.
             cluster.TraceFault($"the start of {node.Name} ends with {failure.GetType().Name}");
         }
 

@@ -4,7 +4,11 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <summary>Reads several backups from a running node at once, and restores one of them after the cluster has moved on.</summary>
+/// <summary>
+/// The simulator's <see cref="FaultKind.Restore"/> fault: reads several backups concurrently from a running node, and restores one of them
+/// on a random node after the cluster has made further progress. That node runs as a separate single-node cluster for a while, and then
+/// rejoins.
+/// </summary>
 internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions)
 {
     private const int Readers = 3;

@@ -5,8 +5,8 @@ using ActorQuorum.TestKit.Disk;
 namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
-/// Simulates an operator who installs a newer release on one node after another while other faults occur. Sometimes the operator goes
-/// back to the older release, even after the feature level has risen. Nodes that are added later may run either release.
+/// Simulates an operator who installs a newer release on one node after another while other faults occur. Sometimes the operator downgrades
+/// a node, even after the feature level (the cluster-wide version) has risen. Nodes that are added later may run either release.
 /// </summary>
 internal sealed class RollingUpgrade
 {

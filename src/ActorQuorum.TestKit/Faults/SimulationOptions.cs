@@ -3,13 +3,16 @@ using ActorQuorum.TestKit.Faults;
 
 namespace ActorQuorum.TestKit;
 
-/// <summary>The settings of a <see cref="SimulationRun"/>.</summary>
+/// <summary>
+/// The settings of a <see cref="SimulationRun"/>, a randomized test of a simulated cluster: its seed, its size, and the workloads and
+/// faults that it uses.
+/// </summary>
 public sealed record SimulationOptions
 {
     /// <summary>Determines all random choices.</summary>
     public required ulong Seed { get; init; }
 
-    /// <summary>The number of founding members.</summary>
+    /// <summary>The number of initial members.</summary>
     public int Nodes { get; init; } = 5;
 
     /// <summary>How long faults occur, in virtual time.</summary>
@@ -32,7 +35,7 @@ public sealed record SimulationOptions
     /// </summary>
     public bool CompactsItself { get; init; }
 
-    /// <summary>Whether nodes take snapshots. The seed determines how often, and some transfers are damaged or interrupted.</summary>
+    /// <summary>Whether nodes take snapshots. The seed determines how often, and some transfers are corrupted or interrupted.</summary>
     public bool Snapshots { get; init; }
 
     /// <summary>
@@ -44,13 +47,13 @@ public sealed record SimulationOptions
     /// <summary>Whether the nodes start with the previous release, and are upgraded and sometimes downgraded during the run.</summary>
     internal bool Upgrades { get; init; }
 
-    /// <summary>Whether the limits are so small that values move to files. Null chooses this for a third of the seeds.</summary>
+    /// <summary>Whether the storage limits are so small that values are moved to files. If null, a third of the seeds do this.</summary>
     internal bool? ValueFiles { get; init; }
 
-    /// <summary>Whether the keys of a run with value files and snapshots move to files too. Null chooses this for half of them.</summary>
+    /// <summary>Whether a run with value files and snapshots also stores the key index on disk. If null, half of those runs do.</summary>
     internal bool? IndexFiles { get; init; }
 
-    /// <summary>Whether the disks have the rules of Windows. By default, a quarter of the seeds with faults have them.</summary>
+    /// <summary>Whether the disks behave like those of Windows. If null, a quarter of the seeds with faults do.</summary>
     internal bool? Windows { get; init; }
 
     /// <summary>Returns a node's election priority, given its name. Null gives all nodes the default.</summary>
@@ -59,28 +62,34 @@ public sealed record SimulationOptions
     /// <summary>Whether a third of the seeds give the nodes random election priorities.</summary>
     internal bool ChoosesPriorities { get; init; }
 
-    /// <summary>Whether a client repeats writes with idempotency keys.</summary>
+    /// <summary>Whether a client retries writes with idempotency keys.</summary>
     internal bool IdempotencyKeys { get; init; }
 
-    /// <summary>Whether a client sends bursts of puts, which become batches.</summary>
+    /// <summary>Whether a client sends bursts of puts, which the nodes combine into batches.</summary>
     internal bool Bursts { get; init; }
 
-    /// <summary>Whether a client calls a processor whose handler is not deterministic.</summary>
+    /// <summary>Whether a client calls a processor (a user's command handler) that is not deterministic.</summary>
     internal bool Processors { get; init; }
 
-    /// <summary>Whether programs store events, and project them.</summary>
+    /// <summary>Whether simulated applications write events to the journal and run projections over them.</summary>
     internal bool Journal { get; init; }
 
-    /// <summary>Whether reads, watches, hashes and backups take time in the runs with value files.</summary>
+    /// <summary>Whether reads, watches, hash computations and backups are delayed in runs with value files.</summary>
     internal bool SlowReaders { get; init; }
 
-    /// <summary>Whether runs with value files, but without index files, write snapshots in two pieces.</summary>
+    /// <summary>Whether runs with value files, but without index files, add enough data that snapshots are written in two pieces.</summary>
     internal bool LargeSnapshots { get; init; }
 
-    /// <summary>Whether half of the programs do not notice that their connection is cut, so that their requests time out.</summary>
+    /// <summary>
+    /// Whether partitions silently drop the packets of half of the simulated applications instead of resetting their connections, so that
+    /// their requests time out.
+    /// </summary>
     internal bool SilentCuts { get; init; }
 
-    /// <summary>Whether the seed draws thresholds, cuts the power at disk calls, and repeats and cancels the puts of bursts.</summary>
+    /// <summary>
+    /// Enables extra stress: randomly lowered load thresholds, power cuts at specific disk operations, and retried and cancelled puts in
+    /// bursts.
+    /// </summary>
     internal bool IsHarsh { get; init; }
 
     /// <summary>Whether all of <see cref="Faults"/> occur, instead of about half.</summary>

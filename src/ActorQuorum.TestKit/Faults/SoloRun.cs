@@ -9,8 +9,9 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
-/// Drives a solo node, which becomes leader, serves its own clients, crashes, restarts and is finally reset. Its disk may be
-/// slow. The clients' history must be linearizable, and the node's state must match its log.
+/// Tests a <i>solo node</i> during a simulation: a node that has left its cluster to form a new single-node cluster, like etcd's
+/// <c>--force-new-cluster</c>. The node must become leader, serves its own clients, crashes and restarts at random, and is finally reset to
+/// rejoin. The clients' history must be linearizable, and the node's state must match its log.
 /// </summary>
 internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, SimulatedNode soloNode)
 {

@@ -6,8 +6,9 @@ using Akka.Actor;
 namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
-/// Keeps one actor from running while its node's core goes on. A leader loses and regains its office meanwhile, so the actor then acts
-/// on what it knew two terms earlier.
+/// The simulator's <see cref="FaultKind.StalledActor"/> fault: suspends one actor of a node while the node's Raft state machine keeps
+/// running. If the node is the leader, it loses and regains the leadership in the meantime, so that the actor resumes with state that is
+/// two terms out of date.
 /// </summary>
 internal sealed class StalledActorFault(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after)
 {

@@ -7,8 +7,9 @@ using Akka.Actor;
 namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
-/// Makes a leader send a snapshot that its core has not asked for. In production, such a snapshot arrives only if a follower catches up
-/// in another way during the transfer, which is rare. Raft §7 allows it at any time.
+/// The simulator's <see cref="FaultKind.StraySnapshot"/> fault: makes the leader send a snapshot to a follower that does not need one. Raft
+/// §7 allows this at any time, but in production it happens only in the rare case that a follower catches up by other means during the
+/// transfer.
 /// </summary>
 internal sealed class StraySnapshotFault(
     SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions)
@@ -24,8 +25,8 @@ internal sealed class StraySnapshotFault(
     }
 
     /// <summary>
-    /// Leaves a former leader with many uncommitted entries that its disk acknowledges late. By then, a snapshot or the entries of
-    /// the next leader have replaced them.
+    /// Isolates the leader and hangs its disk while it appends many uncommitted entries. By the time those writes complete, a snapshot or
+    /// the next leader's entries have replaced them.
     /// </summary>
     private void Depose(SimulatedNode leader, TimeSpan duration)
     {

@@ -6,13 +6,19 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <summary>Damages the value files or index files of a running or a stopped node, while all other members have intact copies.</summary>
+/// <summary>
+/// The simulator's <see cref="FaultKind.DamageValues"/> fault: flips bits in, truncates or deletes the value files or index files of a
+/// running or stopped node. It acts only while all other members have intact copies, so that the node can repair itself from them.
+/// </summary>
 internal sealed class ValueDamageFault(
     SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions, SimulatedNode node)
 {
     private const int MaxFlips = 8;
 
-    /// <summary>No client uses this key. The clients overwrite their values too soon for a write to need one from the disk.</summary>
+    /// <summary>
+    /// A key that no simulated client uses. The clients overwrite their own values too quickly for a write ever to have to read one from
+    /// disk.
+    /// </summary>
     private const string Key = "fragile";
     private const string Value = "a value that is too large to stay in memory";
 
@@ -43,8 +49,8 @@ internal sealed class ValueDamageFault(
     }
 
     /// <summary>
-    /// Damages a value and then compares it in a write. Mostly no copy arrives until the others have compacted the value, so that the
-    /// node needs a snapshot.
+    /// Corrupts a value and then sends a compare-and-set that must read it, which keeps the node from applying its log. Usually the repair
+    /// responses are also dropped until the other members have compacted the value, so that the node needs a snapshot.
     /// </summary>
     private void BlockWrite(TimeSpan duration)
     {
@@ -90,7 +96,9 @@ internal sealed class ValueDamageFault(
         Record(path);
     }
 
-    /// <summary>Half of the faults choose among the newest values, because the clients read only those.</summary>
+    /// <summary>
+    /// Flips bits in random values. Half of the faults choose only among each key's newest value, because the clients read only those.
+    /// </summary>
     private void FlipBits()
     {
         var versions = (random.Below(2) == 0 ? node.Values.Stored : node.Values.Stored.DistinctBy(version => version.Key)).ToList();
@@ -108,7 +116,10 @@ internal sealed class ValueDamageFault(
         Record(path);
     }
 
-    /// <remarks>Do not pass a file that is being written. Unlike a real file, a simulated one would continue at its new end.</remarks>
+    /// <summary>Truncates a random half of the files.</summary>
+    /// <remarks>
+    /// Do not pass a file that is being written, because a simulated file, unlike a real one, would continue at its new end.
+    /// </remarks>
     private void Truncate(IEnumerable<(string Path, int Length)> files)
     {
         foreach (var (path, length) in files.Where(file => file.Length > 0 && random.Below(2) == 0))

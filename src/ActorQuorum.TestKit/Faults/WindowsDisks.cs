@@ -5,8 +5,9 @@ using ActorQuorum.TestKit.Disk;
 namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
-/// Gives all disks the rules of Windows, and lets other programs hold their files. A running node must never wait to delete a file that it
-/// no longer needs, and must delete it once it is free.
+/// Makes all disks of a simulated cluster behave like Windows, where other processes such as virus scanners and backup tools hold random
+/// files open. It checks that a running node never blocks on deleting an obsolete file, and that the node deletes the file once it is
+/// released.
 /// </summary>
 internal sealed class WindowsDisks
 {
@@ -28,7 +29,7 @@ internal sealed class WindowsDisks
 
     public static bool AreChosen(ulong seed) => new SplitMix64(seed ^ 0x3140_0575).Below(SeedsPerWindows) == 0;
 
-    /// <summary>Closes all files, and waits until the nodes have deleted those that they could not delete before.</summary>
+    /// <summary>Releases all held files, and waits until the nodes have deleted those that they could not delete before.</summary>
     /// <exception cref="TimeoutException">A file could not be deleted in time.</exception>
     public void Finish(double seconds)
     {
@@ -44,7 +45,7 @@ internal sealed class WindowsDisks
         if (_isStopped) return;
         foreach (var node in _cluster.Nodes)
         {
-            // Faults replace disks.
+            // A fault may have replaced the disk, so attach the file holders again if they are missing.
             var programs = node.Disk.Windows ??= CreatePrograms(node);
             programs.Pass(s_period);
             if (_random.Below(4) != 0 || node.Disk.Paths is not [_, ..] paths) continue;

@@ -1,21 +1,24 @@
 namespace ActorQuorum.TestKit.Invariants;
 
-/// <summary>Counts what the slow readers and the writes with idempotency keys have reached.</summary>
+/// <summary>
+/// Coverage counters for the simulator's slow-read and idempotency-key workloads. Tests assert on them to verify that these rare situations
+/// actually occurred.
+/// </summary>
 internal sealed record ClientCounts
 {
-    /// <summary>Repeated writes that got the first result.</summary>
+    /// <summary>Retried writes that returned the result of the first attempt.</summary>
     public long RepeatedKeys { get; set; }
 
-    /// <summary>Requests that waited for the disk with their view.</summary>
+    /// <summary>Requests that waited for a disk read while holding a view (an immutable snapshot) of the store.</summary>
     public long SlowRequests { get; set; }
 
-    /// <summary>Batches of changes that a watch held before it read their values.</summary>
+    /// <summary>Batches of changes whose values a watch read only after a delay.</summary>
     public long SlowEvents { get; set; }
 
-    /// <summary>Ranges from an old view that were compared with the log.</summary>
+    /// <summary>Range reads from an old view of the store that were compared with the log.</summary>
     public long OldRanges { get; set; }
 
-    /// <summary>Hashes of an old view that were compared with the hash at its start.</summary>
+    /// <summary>Hashes of an old view that were compared with its hash when it was current.</summary>
     public long OldHashes { get; set; }
 
     /// <summary>Readers that needed a value whose space had been reclaimed.</summary>

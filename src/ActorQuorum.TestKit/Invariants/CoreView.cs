@@ -2,7 +2,10 @@ using ActorQuorum.Core.Raft;
 
 namespace ActorQuorum.TestKit.Invariants;
 
-/// <summary>The values of a core that invariants compare before and after a step.</summary>
+/// <summary>
+/// A copy of the key values of a node's <see cref="RaftCore"/>, which the simulator's invariants compare before and after each step.
+/// <c>Generation</c> increases whenever the log is truncated.
+/// </summary>
 internal readonly record struct CoreView(Role Role, long Term, long LastIndex, long Generation, long CommitIndex, long AppliedIndex)
 {
     public static CoreView Of(RaftCore core) =>

@@ -1,6 +1,8 @@
 namespace ActorQuorum.TestKit.Invariants;
 
-/// <summary>Counts the events in a run, so that tests can verify that cases such as log truncation were actually exercised.</summary>
+/// <summary>
+/// Counts the events in a simulation run, so that tests can verify that cases such as log truncation were actually exercised.
+/// </summary>
 public record CoverageCounts
 {
     /// <summary>How often a node became leader.</summary>
@@ -33,10 +35,10 @@ public record CoverageCounts
     /// <summary>Disks that were erased.</summary>
     public long Wipes { get; set; }
 
-    /// <summary>The number of times that a node refused to start because its data was corrupted.</summary>
+    /// <summary>The number of times that a node failed to start because it detected corrupt data.</summary>
     public long DamageRefused { get; set; }
 
-    /// <summary>The number of times that a node detected damage to its state and replaced the state.</summary>
+    /// <summary>The number of times that a node detected corruption in its state and replaced the state.</summary>
     public long Repairs { get; set; }
 
     /// <summary>Bits that were flipped in a node's memory.</summary>
@@ -51,7 +53,7 @@ public record CoverageCounts
     /// <summary>The number of connections lost while a snapshot was being sent.</summary>
     public long SnapshotsCut { get; set; }
 
-    /// <summary>Snapshot chunks that were damaged in transit.</summary>
+    /// <summary>Snapshot chunks that were corrupted in transit.</summary>
     public long ChunksDamaged { get; set; }
 
     /// <summary>The number of snapshot chunks that the sender misread. Only the hash of the whole snapshot detects them.</summary>
@@ -60,10 +62,10 @@ public record CoverageCounts
     /// <summary>How often a node became a single-node cluster.</summary>
     public long Solos { get; set; }
 
-    /// <summary>The number of client operations answered by solo nodes.</summary>
+    /// <summary>The number of client operations served by nodes that had become single-node clusters.</summary>
     public long AnsweredAlone { get; set; }
 
-    /// <summary>The number of data directories that were reset, including those of solo nodes.</summary>
+    /// <summary>The number of data directories that were reset, including those of nodes that had become single-node clusters.</summary>
     public long Resets { get; set; }
 
     /// <summary>The number of configurations that a leader appended.</summary>
@@ -81,10 +83,10 @@ public record CoverageCounts
     /// <summary>The number of times that a node stopped, or did not start, because its release was too old.</summary>
     internal long TooOld { get; set; }
 
-    /// <summary>The number of client operations that were refused because they need a higher feature level.</summary>
+    /// <summary>The number of client operations that were rejected because they need a higher feature level (cluster version).</summary>
     internal long UpgradesNeeded { get; set; }
 
-    /// <summary>The number of committed entries that repeat an earlier write.</summary>
+    /// <summary>The number of committed entries that are duplicates of an earlier write.</summary>
     internal long RepeatedWrites { get; set; }
 
     /// <summary>The number of restarts from an older copy of a data directory.</summary>
@@ -102,15 +104,17 @@ public record CoverageCounts
     /// <summary>The number of times that a disk acknowledged entries after they had been replaced.</summary>
     internal long LateAcknowledgements { get; set; }
 
-    /// <summary>The number of expiries and remaining times that reached the core in a later term of the same leader.</summary>
+    /// <summary>
+    /// The number of lease expiries and TTL checkpoints that a leader decided in one term but that reached its Raft core in a later one.
+    /// </summary>
     internal long StaleLeaseDecisions { get; set; }
 
     internal ValueCounts Values { get; } = new();
 
-    /// <summary>Client operations that got an answer.</summary>
+    /// <summary>Client operations that received a response.</summary>
     public long Answered { get; set; }
 
-    /// <summary>The number of client operations answered by nodes that joined later.</summary>
+    /// <summary>The number of client operations served by nodes that joined later.</summary>
     public long AnsweredByNewcomers { get; set; }
 
     /// <summary>The number of client operations with an unknown outcome.</summary>

@@ -1,15 +1,18 @@
 namespace ActorQuorum.TestKit.Invariants;
 
-/// <summary>Counts the events that concern values and entries on the disk.</summary>
+/// <summary>
+/// Coverage counters of a simulation run for values and log entries that are stored on disk instead of in memory. Tests assert on them to
+/// verify that these situations actually occurred.
+/// </summary>
 internal sealed record ValueCounts
 {
-    /// <summary>Snapshots with references that were checked.</summary>
+    /// <summary>Checked snapshots that refer to value files instead of containing the values.</summary>
     public long SnapshotsWithReferences { get; set; }
 
-    /// <summary>Those of them that list index files.</summary>
+    /// <summary>The snapshots in <see cref="SnapshotsWithReferences"/> that also refer to index files.</summary>
     public long FileLists { get; set; }
 
-    /// <summary>Transfers that began while the sender had a snapshot with references.</summary>
+    /// <summary>Snapshot transfers for which the sender had to inline the values that its snapshot refers to.</summary>
     public long ExpandedTransfers { get; set; }
 
     /// <summary>Entries that were read back from the disk for the state machine.</summary>
@@ -33,10 +36,10 @@ internal sealed record ValueCounts
     /// <summary>Value files that were changed, truncated or deleted.</summary>
     public long DamagedFiles { get; set; }
 
-    /// <summary>Damaged values that were replaced.</summary>
+    /// <summary>Corrupt values that were repaired.</summary>
     public long Healed { get; set; }
 
-    /// <summary>Snapshots that a node accepted because a damaged value kept it from applying its log.</summary>
+    /// <summary>Snapshots that a node accepted because a corrupt value kept it from applying its log.</summary>
     public long SnapshotsForBlockedNodes { get; set; }
 
     public void Add(ValueCounts other)

@@ -25,7 +25,7 @@ public sealed record Counterexample
 /// <summary>An operation as it appears in a report.</summary>
 /// <param name="Number">The operation's one-based position in the prefix, in call order.</param>
 /// <param name="Client">The client.</param>
-/// <param name="Text">The request, followed by the answer if the operation returned within the prefix.</param>
+/// <param name="Text">The request, followed by the response if the operation returned within the prefix.</param>
 /// <param name="CallTime">The time of the call.</param>
 /// <param name="ReturnTime">The time of the return; null if the operation never returned.</param>
 /// <param name="CallEvent">The zero-based position of the call among the events of the prefix.</param>

@@ -5,7 +5,7 @@ namespace ActorQuorum.TestKit.Linearizability;
 /// time. Call <see cref="Call"/> before you send a request, and <see cref="Return"/> after the response arrives.
 /// </summary>
 /// <typeparam name="TInput">The type of requests.</typeparam>
-/// <typeparam name="TOutput">The type of answers.</typeparam>
+/// <typeparam name="TOutput">The type of responses.</typeparam>
 public sealed class HistoryRecorder<TInput, TOutput>
 {
     private readonly Lock _lock = new();
@@ -34,9 +34,9 @@ public sealed class HistoryRecorder<TInput, TOutput>
         }
     }
 
-    /// <summary>Records the answer to an operation.</summary>
+    /// <summary>Records the response to an operation.</summary>
     /// <param name="ticket">The result of <see cref="Call"/>.</param>
-    /// <param name="output">The answer.</param>
+    /// <param name="output">The response.</param>
     public void Return(int ticket, TOutput output)
     {
         lock (_lock)

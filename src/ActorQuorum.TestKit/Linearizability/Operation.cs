@@ -2,15 +2,15 @@ namespace ActorQuorum.TestKit.Linearizability;
 
 /// <summary>A client's operation. Times can have any unit and origin, because only their order matters.</summary>
 /// <typeparam name="TInput">The type of requests.</typeparam>
-/// <typeparam name="TOutput">The type of answers.</typeparam>
+/// <typeparam name="TOutput">The type of responses.</typeparam>
 public sealed record Operation<TInput, TOutput>
 {
-    /// <summary>Creates an operation with an answer.</summary>
+    /// <summary>Creates an operation with a response.</summary>
     /// <param name="client">The client.</param>
     /// <param name="input">The request.</param>
-    /// <param name="output">The answer.</param>
+    /// <param name="output">The response.</param>
     /// <param name="callTime">A time before the request was sent.</param>
-    /// <param name="returnTime">A time after the answer arrived.</param>
+    /// <param name="returnTime">A time after the response arrived.</param>
     /// <exception cref="ArgumentException">The return is before the call.</exception>
     public Operation(int client, TInput input, TOutput output, long callTime, long returnTime)
         : this(client, input, callTime)
@@ -34,12 +34,12 @@ public sealed record Operation<TInput, TOutput>
     /// <summary>The request.</summary>
     public TInput Input { get; }
 
-    /// <summary>The answer, or an unknown outcome.</summary>
+    /// <summary>The response, or an unknown outcome.</summary>
     public Outcome<TOutput> Outcome { get; }
 
     /// <summary>A time before the request was sent.</summary>
     public long CallTime { get; }
 
-    /// <summary>A time after the answer arrived; null if the outcome is unknown.</summary>
+    /// <summary>A time after the response arrived; null if the outcome is unknown.</summary>
     public long? ReturnTime { get; }
 }

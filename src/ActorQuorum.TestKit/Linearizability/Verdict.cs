@@ -1,9 +1,9 @@
 namespace ActorQuorum.TestKit.Linearizability;
 
-/// <summary>The result of a check.</summary>
+/// <summary>The verdict of the <see cref="LinearizabilityChecker"/> on a history.</summary>
 public enum Verdict
 {
-    /// <summary>The history is linearizable: some sequential order of the operations produces the observed answers.</summary>
+    /// <summary>The history is linearizable: some sequential order of the operations produces the observed responses.</summary>
     Linearizable,
 
     /// <summary>The history is not linearizable.</summary>

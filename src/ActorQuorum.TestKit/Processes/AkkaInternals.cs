@@ -7,16 +7,20 @@ using Akka.Util;
 
 namespace ActorQuorum.TestKit.Processes;
 
-/// <summary>Reaches the state that Akka does not expose.</summary>
+/// <summary>
+/// Gives the simulator access to private state of Akka.NET, such as a mailbox's actor and its system message queue, through reflection and
+/// unsafe accessors.
+/// </summary>
 internal static class AkkaInternals
 {
     private static readonly Lazy<ThreadLocal<Random>> s_random =
         new(() => (ThreadLocal<Random>)PrivateMembers.GetField(typeof(ThreadLocalRandom), "_rng").GetValue(null)!);
 
-    /// <summary>The source of random routers and backoffs.</summary>
+    /// <summary>Akka's per-thread random number generator, which random routers and backoff supervisors use.</summary>
     public static ThreadLocal<Random> Random => s_random.Value;
 
-    /// <exception cref="NotSupportedException">This version of Akka lacks a member.</exception>
+    /// <summary>Verifies that the private mailbox members which this class accesses exist.</summary>
+    /// <exception cref="NotSupportedException">This version of Akka.NET lacks one of them.</exception>
     public static void Check(ActorSystem system)
     {
         var mailbox = system.Mailboxes.DeadLetterMailbox;

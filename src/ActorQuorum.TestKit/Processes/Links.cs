@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Processes;
 
-/// <summary>The links between the nodes of a simulated network, with their latencies, losses and cuts.</summary>
+/// <summary>
+/// The state of the directed links in a simulated network: their latency, their loss rate and which of them are cut. The simulated networks
+/// use it to decide whether and when a message arrives.
+/// </summary>
 internal sealed class Links<TNode>(Simulation simulation)
     where TNode : notnull
 {
@@ -18,7 +21,7 @@ internal sealed class Links<TNode>(Simulation simulation)
 
     public void Cut(TNode from, TNode to) => _cuts.Add((from, to));
 
-    /// <summary>Cuts these links instead of those of the previous partition.</summary>
+    /// <summary>Cuts these links, and restores those that the previous partition had cut.</summary>
     public void Partition(IEnumerable<(TNode From, TNode To)> links) => _partition = [.. links];
 
     public bool IsCut(TNode from, TNode to) =>

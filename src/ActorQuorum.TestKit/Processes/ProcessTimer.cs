@@ -1,5 +1,9 @@
 namespace ActorQuorum.TestKit.Processes;
 
+/// <summary>
+/// A timer of a <see cref="DriftingClock"/>. It fires in virtual time as a step of its simulated process, so it is delayed by a pause and
+/// cancelled by a crash. Each change increments a version, which invalidates the callbacks that are already scheduled.
+/// </summary>
 internal sealed class ProcessTimer(Action callback, SimulatedProcess process, TimeSpan firstPeriod) : ITimer
 {
     private TimeSpan _period = firstPeriod;

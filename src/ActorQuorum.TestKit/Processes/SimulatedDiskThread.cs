@@ -2,7 +2,10 @@ using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.TestKit.Processes;
 
-/// <summary>Simulates the disk thread with scheduled events, so that a crash can fall between a write and its flush.</summary>
+/// <summary>
+/// Replaces a node's disk I/O thread in a simulation. The write and the flush of each job are separate scheduled events with random
+/// latencies, so that a crash can fall between them.
+/// </summary>
 internal sealed class SimulatedDiskThread(SimulatedProcess process, Func<DiskLatency> latency) : IDiskThread
 {
     public void Run(Action write, Action flush, Action done) =>

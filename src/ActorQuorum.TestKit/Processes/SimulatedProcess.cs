@@ -9,8 +9,9 @@ using Akka.Dispatch;
 namespace ActorQuorum.TestKit.Processes;
 
 /// <summary>
-/// A process on a simulated machine. It is an ordinary actor system, but the <see cref="Simulation"/> provides its threads, timers and
-/// clock. A crash stops it between two steps.
+/// An operating system process in the deterministic simulator, which hosts a node or an application. It usually contains an ordinary
+/// Akka.NET actor system whose dispatchers, scheduler and clock the <see cref="Simulation"/> provides. The process runs in <i>steps</i>
+/// (one mailbox run or one scheduled action each), and can crash or pause between any two.
 /// </summary>
 internal sealed class SimulatedProcess
 {
@@ -100,7 +101,7 @@ internal sealed class SimulatedProcess
     /// <summary>Runs each step of this process, or null to run the steps directly.</summary>
     public Action<Action>? RunStep { get; set; }
 
-    /// <summary>The process that contains this one, or null. Its pauses and its end apply to this one too.</summary>
+    /// <summary>The parent process that contains this one, or null. When the parent pauses or terminates, so does this process.</summary>
     public SimulatedProcess? Host { get; init; }
 
     public bool IsStopped => Lifetime.HasEnded || Host is { IsStopped: true };
@@ -108,7 +109,7 @@ internal sealed class SimulatedProcess
     /// <summary>The end of the last pause.</summary>
     public TimeSpan PausedUntil => Host is { } host && host._pausedUntil > _pausedUntil ? host._pausedUntil : _pausedUntil;
 
-    /// <summary>The time since the backlog of <see cref="FloodPool"/> last made progress.</summary>
+    /// <summary>How long the simulated thread pool has made no progress: zero while the backlog of <see cref="FloodPool"/> lasts.</summary>
     public TimeSpan PoolStall => _busyUntil > _simulation.Now ? TimeSpan.Zero : (_simulation.Now - _busyUntil) ?? TimeSpan.MaxValue;
 
     /// <summary>Why the process stopped itself, or null.</summary>
@@ -137,10 +138,15 @@ internal sealed class SimulatedProcess
     /// <summary>Suspends the process. Messages and timers are deferred until it resumes. A longer pause stays in force.</summary>
     public void Pause(TimeSpan duration) => _pausedUntil = new(Math.Max(_pausedUntil.Ticks, (_simulation.Now + duration).Ticks));
 
-    /// <summary>Defers the tasks and timers of this process. Unlike a pause, it does not affect the processes inside this one.</summary>
+    /// <summary>
+    /// Simulates thread pool starvation by deferring the tasks and timers of this process. Unlike a pause, it does not affect child
+    /// processes, which represent dedicated threads.
+    /// </summary>
     public void BlockPool(TimeSpan duration) => _blockedUntil = _simulation.Now + duration;
 
-    /// <summary>Like <see cref="BlockPool"/>, but the tasks and timers wait behind a backlog whose items keep completing.</summary>
+    /// <summary>
+    /// Like <see cref="BlockPool"/>, but simulates an overloaded pool: tasks and timers wait behind a backlog whose items keep completing.
+    /// </summary>
     public void FloodPool(TimeSpan duration) => _busyUntil = _blockedUntil = _simulation.Now + duration;
 
     /// <summary>Lets new work run again. Work that was already deferred still waits, like a timer that fires late.</summary>
@@ -222,7 +228,7 @@ internal sealed class SimulatedProcess
         Stepped?.Invoke();
     }
 
-    /// <summary>Makes a process the running one.</summary>
+    /// <summary>Sets the running process of the current thread until it is disposed.</summary>
     private readonly struct Scope : IDisposable
     {
         private readonly SimulatedProcess? _previous = s_current;

@@ -5,7 +5,10 @@ using Akka.Event;
 
 namespace ActorQuorum.TestKit.Processes;
 
-/// <summary>Schedules messages and actions in virtual time. Akka instantiates this class from the configuration.</summary>
+/// <summary>
+/// The Akka.NET scheduler of a <see cref="SimulatedProcess"/>, which delivers scheduled messages and actions in virtual time. Akka
+/// instantiates this class from the configuration.
+/// </summary>
 internal sealed class SimulatedScheduler(Config settings, ILoggingAdapter log)
     : SchedulerBase(settings, log), IDateTimeOffsetNowTimeProvider
 {

@@ -5,8 +5,9 @@ using Akka.Dispatch;
 namespace ActorQuorum.TestKit.Processes;
 
 /// <summary>
-/// Runs everything on a single thread in virtual time. Work that is ready runs in a random order. Time advances only when nothing is ready.
-/// The same seed gives the same run.
+/// The discrete-event loop at the heart of the deterministic simulator. It runs all simulated processes on a single thread in virtual time,
+/// so that the same seed gives the same run. Each step runs a ready actor mailbox, chosen at random, or if none is ready, advances the time
+/// to the next scheduled event and runs that.
 /// </summary>
 internal sealed class Simulation(ulong seed)
 {
@@ -64,7 +65,7 @@ internal sealed class Simulation(ulong seed)
         {
             if (_ready.Count == 0 && (!_events.TryPeek(out _, out var next) || next.Due > deadline))
             {
-                // A step that blocks can pass the deadline.
+                // The time may already be past the deadline, because a step with a blocking wait runs the simulation recursively.
                 if (Now < deadline) Now = deadline;
                 return isReached();
             }

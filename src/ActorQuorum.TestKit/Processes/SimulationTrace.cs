@@ -2,9 +2,10 @@ using System.Globalization;
 
 namespace ActorQuorum.TestKit.Processes;
 
+/// <summary>The kinds of event in a <see cref="SimulationTrace"/>. Each comment lists the numeric arguments of its kind.</summary>
 internal enum TraceKind
 {
-    /// <summary>A turn of an actor: node, number of messages.</summary>
+    /// <summary>An actor starts a batch of messages: node, number of waiting messages.</summary>
     Turn,
 
     Timer,
@@ -26,8 +27,8 @@ internal enum TraceKind
 }
 
 /// <summary>
-/// All events of a run, in order. They are always hashed (FNV-1a), so that runs can be compared quickly. With a writer, they are also
-/// written as text, one line per event.
+/// The trace of all events of a simulation, in order. Events are always hashed (FNV-1a), so that tests can cheaply verify that two runs
+/// were identical. If a writer is set, they are also written as text, one line per event.
 /// </summary>
 internal sealed class SimulationTrace
 {

@@ -8,8 +8,9 @@ using ActorQuorum.TestKit.Cluster.Invariants.Clients;
 namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
-/// Sends several puts to one node at the same moment, so that they share an entry. Each must be applied at most once, and at the revision
-/// that its answer names. One that "had no effect" must never be applied.
+/// A simulator workload that tests write batching. It sends several puts to one node at the same instant, so that they share a log entry.
+/// Each put must be applied at most once, at the revision that its response reports, and a put that failed with a definite error must never
+/// be applied. With <paramref name="isHarsh"/>, puts are also retried, cancelled, and mixed with reads.
 /// </summary>
 internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed, bool isHarsh) : IWorkload
 {
@@ -68,14 +69,17 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
         if (random.Below(2) == 0) Send(node);
         else cluster.Simulation.After(DrawDelay(), () => Send(cluster.Nodes[(int)random.Below(cluster.Nodes.Count)]));
 
-        // A repeated write gets its first answer, which is not fresh.
+        // Serializable turns off the check for a current revision, because a retried write receives its original response.
         void Send(SimulatedNode to)
         {
             if (!_isStopped && to.IsRunning) attempts.Add(cluster.Send(to, RequestKind.Command, Consistency.Serializable, command));
         }
     }
 
-    /// <summary>Reads of one moment share a request. Each checks by itself that its answer is fresh.</summary>
+    /// <summary>
+    /// Sends several reads at the same instant, so that the node batches them. Each request checks for itself that its response is not
+    /// stale.
+    /// </summary>
     private void Read(SimulatedNode node)
     {
         for (var left = random.Below(Keys); left > 0; left--) cluster.Get(node, $"{Prefix}{left}");

@@ -5,18 +5,27 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Programs;
 
-/// <summary>A handler that adds one to a count, and is not deterministic. The seed chooses its slips.</summary>
+/// <summary>
+/// A deliberately nondeterministic <i>processor</i> (a user's command handler that runs on the leader) for the simulator's
+/// <see cref="ProcessorWorkload"/>. It increments a counter, and the seed chooses its sources of nondeterminism. This tests that members
+/// stay consistent because they replicate the handler's outcome instead of executing it again.
+/// </summary>
 internal sealed class CarelessHandler
 {
     public const string Name = "count";
 
-    /// <summary>No other client writes the keys with this prefix.</summary>
+    /// <summary>The key of the counter. No other client writes keys with this prefix.</summary>
     public const string Key = "processed";
 
-    /// <summary>A payload with this suffix makes the handler deterministic, as it must be while every member executes commands.</summary>
+    /// <summary>
+    /// A payload with this suffix makes the handler deterministic. That is required at older feature levels, at which every member executes
+    /// each command itself.
+    /// </summary>
     public const string CarefulSuffix = " carefully";
 
-    /// <summary>With the small messages of some seeds, a value of this length spreads an outcome over several entries.</summary>
+    /// <summary>
+    /// With the small message limit of some seeds, a value of this length splits the handler's outcome across several log entries.
+    /// </summary>
     private const int LongValueLength = 700;
 
     private readonly SplitMix64 _random;
@@ -39,7 +48,7 @@ internal sealed class CarelessHandler
         All = 15,
     }
 
-    /// <summary>A value has the count, the payload of its command, and what the slips add.</summary>
+    /// <summary>Parses the counter from a stored value, which has the form "count commandNumber time calls".</summary>
     public static int ReadCount(string? value) => value is null ? 0 : int.Parse(value.Split(' ')[0], CultureInfo.InvariantCulture);
 
     public void AddTo(QuorumBuilder builder) => builder.AddProcessor(Name, Handle);
@@ -68,6 +77,7 @@ internal sealed class CarelessHandler
         return _builds[process] = new(version, _slips.HasFlag(Slips.ThrowsOnSomeMembers) && _random.Below(4) == 0);
     }
 
+    /// <summary>The simulated version of the handler's code in one process, and that process's state.</summary>
     private sealed record Build(long Version, bool LacksLibrary)
     {
         public int Calls { get; set; }

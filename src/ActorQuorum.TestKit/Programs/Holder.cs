@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Cluster.Programs;
 
 namespace ActorQuorum.TestKit.Programs;
 
-/// <summary>One period in which a program holds a lock or a lease, or runs a singleton.</summary>
+/// <summary>
+/// One period during which a simulated process holds a lock or a lease, or runs a singleton. <see cref="LocksAreExclusive"/> compares these
+/// periods to check mutual exclusion and fencing tokens.
+/// </summary>
 internal sealed class Holder(string name, ProgramProcess program, long token)
 {
     private readonly CancellationToken _lost;
@@ -21,12 +24,15 @@ internal sealed class Holder(string name, ProgramProcess program, long token)
     /// <summary>The lock, or null for a singleton.</summary>
     public QuorumLock? Lock { get; }
 
-    /// <summary>The end of the program's last pause when this period began.</summary>
+    /// <summary>
+    /// The end of the process's most recent pause at the time when this period began. A later change shows that the holder was paused.
+    /// </summary>
     public TimeSpan PausedUntil { get; } = program.Process.PausedUntil;
 
     /// <summary>
-    /// Whether the program could rely on its lock now. A running program may watch only <see cref="QuorumLock.Lost"/>. A paused program
-    /// could resume at this moment and check <see cref="QuorumLock.IsHeld"/>.
+    /// Whether the application could currently believe that it holds the lock. A running application might observe only
+    /// <see cref="QuorumLock.Lost"/>. A paused application could resume at this instant, and is then expected to check
+    /// <see cref="QuorumLock.IsHeld"/>.
     /// </summary>
     public bool CanRelyOnLock()
     {

@@ -1,14 +1,17 @@
 namespace ActorQuorum.TestKit.Programs;
 
-/// <summary>Counts what happened to the holders of a lock, a lease or a singleton.</summary>
+/// <summary>
+/// Coverage counters for the holders of one lock, lease or singleton in a simulation. Tests assert on them to verify that situations such
+/// as a paused holder actually occurred.
+/// </summary>
 internal sealed record HolderCounts
 {
     public long Taken { get; set; }
 
-    /// <summary>How often the next holder was another program.</summary>
+    /// <summary>How often the next holder was a different process.</summary>
     public long Changed { get; set; }
 
-    /// <summary>Holders that were told to stop.</summary>
+    /// <summary>Holders that were notified that they had lost the lock.</summary>
     public long Lost { get; set; }
 
     /// <summary>Holders that were paused, and resumed.</summary>
@@ -17,10 +20,10 @@ internal sealed record HolderCounts
     /// <summary>Holders that were still paused when the next holder began.</summary>
     public long ReplacedWhilePaused { get; set; }
 
-    /// <summary>Holders whose key was deleted by the operator, and that learned of it.</summary>
+    /// <summary>Holders whose lock key the simulated operator deleted, and that noticed the loss.</summary>
     public long Evicted { get; set; }
 
-    /// <summary>Steps and messages in which a holder worked.</summary>
+    /// <summary>The number of steps and messages in which a holder did work that relies on the lock.</summary>
     public long WorkSteps { get; set; }
 
     public void Add(HolderCounts other)

@@ -8,10 +8,18 @@ using ActorQuorum.TestKit.Cluster.Programs;
 namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
-/// Runs the journal's own code. Writers compete for a few persistence ids, and projections resume from their offsets. A recovery must have
-/// every acknowledged event, and a projection must get each one once and in order, unless it was deleted. After a restore or
-/// <c>solo</c>, a projection must get the new events or an error, and a writer that has kept running must leave no hole.
+/// A simulator workload that runs the production code of the Akka.Persistence journal. Two writers compete for a few persistence IDs, and
+/// two projections resume from their offsets.
 /// </summary>
+/// <remarks>
+/// It checks that:
+/// <list type="bullet">
+/// <item>a recovery returns every acknowledged event that was not deleted;</item>
+/// <item>a projection receives each such event once and in order;</item>
+/// <item>on a cluster that was restored from a backup or forced from a single node (<c>solo</c>), a projection gets either the new events
+/// or an error, and a writer that kept running leaves no gap in its sequence numbers.</item>
+/// </list>
+/// </remarks>
 internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 {
     private const string Tag = "even";
@@ -19,7 +27,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
     private static readonly PersistenceKeys s_keys = new("simulated");
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(600);
 
-    /// <summary>Each event has a serial number as its timestamp.</summary>
+    /// <summary>The known events, each identified by a unique serial number that is stored as its timestamp.</summary>
     private readonly Dictionary<(string Id, long SequenceNr), long> _stored = [];
 
     private readonly Dictionary<long, long> _serialsByOffset = [];
@@ -69,7 +77,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
             }
             catch (QuorumException)
             {
-                // Like an actor or a stream, the program starts again.
+                // Start the step again, as a supervisor would restart an actor or a stream.
             }
         }
     });
@@ -149,7 +157,10 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         }
     }
 
-    /// <summary>The writer knows events that the store may have lost. After a refusal, it recovers, and writes again.</summary>
+    /// <summary>
+    /// Writes to a restored cluster like an actor that has kept running, and so may remember events that the restore has lost. If the write
+    /// is rejected, the writer recovers and writes again. The sequence numbers must then have no gap.
+    /// </summary>
     private async Task KeepWritingAsync(QuorumStore store, string id)
     {
         var reader = new EventReader(new(store), s_keys);

@@ -9,8 +9,9 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
-/// Sends each write several times with one idempotency key, to random nodes and whatever the earlier answers were. Some attempts use the
-/// key for another value. While the key must be known, all successful attempts have the same value and the same revision.
+/// A simulator workload that tests idempotency keys. It sends each write several times with the same idempotency key to random nodes,
+/// regardless of earlier responses, and some attempts misuse the key for a different value. As long as the cluster must remember the key,
+/// all successful attempts must have the same value and the same revision.
 /// </summary>
 internal sealed class KeyedWriter(SimulatedCluster cluster, SplitMix64 random) : IWorkload
 {
@@ -21,7 +22,7 @@ internal sealed class KeyedWriter(SimulatedCluster cluster, SplitMix64 random) :
     private const int Attempts = 4;
     private const int DelayDoublings = 14;
 
-    /// <summary>The part of a key's lifetime that is certain, because clocks drift.</summary>
+    /// <summary>The fraction of an idempotency key's lifetime during which it is certainly remembered, allowing for clock drift.</summary>
     private const double CertainShare = 0.9;
 
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(500);
@@ -53,13 +54,13 @@ internal sealed class KeyedWriter(SimulatedCluster cluster, SplitMix64 random) :
     {
         var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
 
-        // At lower levels, a late copy of a repeated write is applied if it arrives after its key has expired.
+        // Skip older feature levels, at which a delayed duplicate of a retried write is applied if it arrives after its key has expired.
         if (_isStopped || !node.IsRunning || node.Level < FeatureLevel.KeyedRepeats) return;
         var value = random.Below(Attempts) == 0 ? "other" : "usual";
         var command = WriteEnvelope.AddKey(StoredText.Put(StoreKey, value).Span, Encoding.UTF8.GetBytes(write.Key));
         var knownUntil = write.BeganAt + (node.Actors!.Replica.Options.Limits.IdempotencyKeyTime * CertainShare);
 
-        // A repeated write gets its first answer, which is not fresh.
+        // Serializable turns off the check for a current revision, because a retried write receives its original response.
         var request = cluster.Send(node, RequestKind.Command, Consistency.Serializable, command);
         _pending++;
         request.Completed = () =>
@@ -88,7 +89,7 @@ internal sealed class KeyedWriter(SimulatedCluster cluster, SplitMix64 random) :
     {
         public (string Value, long Revision)? First { get; set; }
 
-        /// <summary>The values that were refused, because the key belongs to another request.</summary>
+        /// <summary>The values that were rejected because the idempotency key belongs to a different request.</summary>
         public HashSet<string> Refused { get; } = [];
     }
 }

@@ -5,8 +5,9 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
-/// Makes each snapshot so large that it is written in two pieces, with a pause between them. The first piece refers to values that
-/// the node can move in that pause. The keys are outside the ranges of all watchers.
+/// A simulator workload that makes each snapshot so large that the rate limiter writes it in two pieces, with a pause between them. It
+/// stores one huge key and keeps overwriting a few small ones, so that the first piece refers to values that space reclamation can move
+/// during the pause. The keys are outside the ranges of all watchers.
 /// </summary>
 internal sealed class LargeSnapshotWriter(SimulatedCluster cluster) : IWorkload
 {

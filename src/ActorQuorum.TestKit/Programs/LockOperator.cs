@@ -4,7 +4,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.TestKit.Programs;
 
-/// <summary>An operator who sometimes deletes the key of a lock's holder, or revokes its lease.</summary>
+/// <summary>
+/// Simulates an operator who occasionally breaks a lock by force during the lock workload, either by deleting the holder's key or by
+/// revoking its lease.
+/// </summary>
 internal static class LockOperator
 {
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(12);

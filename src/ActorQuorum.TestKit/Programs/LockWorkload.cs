@@ -4,7 +4,10 @@ using ActorQuorum.TestKit.Cluster.Programs;
 
 namespace ActorQuorum.TestKit.Programs;
 
-/// <summary>Programs that compete for one lock with <see cref="QuorumLocks"/>. Some have two tasks, which share a lease.</summary>
+/// <summary>
+/// A simulator workload in which three application processes compete for one lock through the production <see cref="QuorumLocks"/>, while
+/// <see cref="LocksAreExclusive"/> checks mutual exclusion. Some processes run two competing tasks, which share a lease.
+/// </summary>
 internal sealed class LockWorkload(ProgramSet programs) : IWorkload
 {
     public const string LockName = SimulatedLeaseHolder.KeyPrefix + "turns";
@@ -86,7 +89,8 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
             if (!held.IsHeld) return;
             _invariant.RecordWork(holder);
 
-            // A second holder needs an outage at just the wrong moment, so the deadline itself is checked too.
+            // Two holders would overlap only if an outage came at exactly the wrong moment, so also check directly that the client's
+            // deadline is not later than the lease's earliest possible expiry.
             var left = program.Time.GetElapsedTime(program.Time.GetTimestamp(), held.LostAt);
             if (programs.Cluster.Invariants.Leases.CanExpireWithin(held.LeaseId, timeToLive, left))
                 throw new GuaranteeViolationException("AtMostOneHolder", $"{holder} relies on its lease for longer than it must last");

@@ -5,8 +5,8 @@ using Google.Protobuf;
 namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
-/// A lock, a lease or a singleton has at most one holder, and each holder has a higher fencing token than all earlier holders.
-/// A holder that an operator evicts can overlap with its successors, but their tokens are still higher.
+/// Simulator invariant: a lock, a lease or a singleton has at most one holder, and each holder has a higher fencing token than all earlier
+/// holders. A holder that an operator evicts by force may overlap with its successors, but their tokens must still be higher.
 /// </summary>
 internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts coverage)
 {
@@ -27,7 +27,7 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
 
     public bool IsDeleted(Holder holder) => holder.Lock is { } held && GetHistory(holder.Name).DeletedKeys.Contains(held.Key);
 
-    /// <summary>Whether a running program has not yet learned that its key was deleted.</summary>
+    /// <summary>Whether a running holder has not yet noticed that its lock key was deleted.</summary>
     public bool HasDeletedHolder(string name) =>
         GetHistory(name).Holders.Exists(holder => IsDeleted(holder) && !holder.Program.Process.IsStopped);
 
@@ -41,7 +41,7 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
         coverage.LocksTaken++;
         if (history.Latest is { } latest)
         {
-            // An evicted holder can receive its response after its successor has begun.
+            // An evicted holder may receive the response to its acquisition only after its successor has acquired the lock.
             if (holder.Token < latest.Token && MayBeEvicted(holder)) return;
 
             // A singleton that restarts within a term keeps its token.
@@ -56,7 +56,7 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
         RecordWork(holder);
     }
 
-    /// <summary>Checks a step or a message in which a holder relies on being the only one.</summary>
+    /// <summary>Checks mutual exclusion at a moment when a holder does work that relies on being the only holder.</summary>
     public void RecordWork(Holder holder)
     {
         var history = GetHistory(holder.Name);

@@ -6,7 +6,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.TestKit.Programs;
 
-/// <summary>Every real release can delete keys, but the older of the simulated releases needs a transaction for that.</summary>
+/// <summary>
+/// A client decorator for simulated rolling upgrades that rewrites each delete as a transaction. The simulator pretends that the older
+/// release has no delete command, and the workloads that use the real client library must still work with it.
+/// </summary>
 internal sealed class OlderReleaseGateway(IStoreGateway inner) : GatewayDecorator(inner)
 {
     public override async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)

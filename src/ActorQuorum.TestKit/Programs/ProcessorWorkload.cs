@@ -11,8 +11,9 @@ using ActorQuorum.TestKit.Cluster.Invariants.Clients;
 namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
-/// Counts with a <see cref="CarelessHandler"/>, and with plain transactions on the same key. The count must rise in steps of one. Each
-/// acknowledged command must be in the key's history once, with the value and the revision of its answer.
+/// A simulator workload for <i>processors</i> (user command handlers that run on the leader). It increments a counter through a
+/// <see cref="CarelessHandler"/>, while plain compare-and-sets compete for the same key. The counter must rise in steps of one, and each
+/// acknowledged command must appear exactly once in the key's history, with the value and revision of its response.
 /// </summary>
 internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed) : IWorkload
 {
@@ -80,7 +81,10 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
             random.Between(TimeSpan.Zero, s_maxRivalDelay), () => cluster.CompareAndSet(node, CarelessHandler.Key, expected, next));
     }
 
-    /// <summary>Some commands have an idempotency key. Some have a number that the store refuses after the handler has run.</summary>
+    /// <summary>
+    /// Creates a command. Some have an idempotency key, and some have an invalid write session, so that the store rejects them after the
+    /// handler has run.
+    /// </summary>
     private ReadOnlyMemory<byte> CreateCommand(SimulatedNode node)
     {
         var suffix = node.Level < FeatureLevel.Outcomes ? CarelessHandler.CarefulSuffix : "";

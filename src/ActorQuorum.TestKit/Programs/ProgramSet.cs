@@ -12,7 +12,11 @@ using Akka.Actor.Setup;
 
 namespace ActorQuorum.TestKit.Programs;
 
-/// <summary>Starts the programs of a run on machines of their own, injects their faults, and restarts them after a crash.</summary>
+/// <summary>
+/// Runs the <i>programs</i> of a <see cref="SimulationRun"/>: the simulated application processes of workloads that use the production
+/// client. Each gets its own clock and network link. This class also crashes, pauses and disconnects them at random, and restarts them
+/// after a crash.
+/// </summary>
 internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions options)
 {
     private const int HoldersPerDisturbance = 5;
@@ -50,7 +54,7 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
         var clock = new DriftingClock(cluster.Simulation);
         var link = new ClientLink(cluster.Simulation, Random) { ResetsConnections = !options.SilentCuts || Random.Below(2) == 0 };
 
-        // A list of addresses would become outdated when the members change.
+        // Always use the load balancer if the membership changes, because a fixed list of addresses would become outdated.
         var entrance = options.Changes || Random.Below(2) == 0 ? _balancer : new(cluster, EntranceKind.Direct);
         var client = new ProgramClient(entrance.Connect(link, () => clock.Process!, decorate: Adapt), link);
         var process = actors is null
@@ -62,10 +66,10 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     }
 
     /// <summary>
-    /// Sometimes pauses or disconnects a program that has just become a holder, because random faults seldom hit a holder for long enough.
-    /// The connection is slow before it breaks, so that the last renewal is old when it arrives.
+    /// Sometimes pauses or disconnects a program that has just acquired a lock, because random faults seldom hit a holder for long enough.
+    /// The connection is slowed down before it is cut, so that the last keep-alive is already old when it arrives.
     /// </summary>
-    /// <returns>The time until which the holder should work.</returns>
+    /// <returns>The time until which the holder should keep working, or zero if no fault was scheduled.</returns>
     public TimeSpan MaybeDisturb(ProgramProcess program, ProgramClient client)
     {
         var fault = Random.Below(2) == 0 ? FaultKind.Pause : FaultKind.Partition;
@@ -77,10 +81,13 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
         return cluster.Now + delay + duration;
     }
 
-    /// <summary>Returns the store of a node that a program embeds.</summary>
+    /// <summary>Returns a store that calls a node directly, as in an application that embeds the node.</summary>
     public QuorumStore Embed(SimulatedNode node) => new(Adapt(new NodeGateway(new ServedNode(cluster, node))));
 
-    /// <summary>Connects a running program to a further cluster, or to one node that is solo or restored.</summary>
+    /// <summary>
+    /// Connects a running program to another cluster, or only to the node <paramref name="only"/>, which has left its cluster or was
+    /// restored from a backup.
+    /// </summary>
     public QuorumClient Connect(ProgramProcess program, SimulatedCluster other, SimulatedNode? only) =>
         new Entrance(other, only is null ? EntranceKind.Direct : EntranceKind.Balancer, only)
             .Connect(new(cluster.Simulation, Random), () => program.Process);

@@ -8,7 +8,10 @@ using ActorQuorum.TestKit.Programs;
 
 namespace ActorQuorum.TestKit.Readers;
 
-/// <summary>Saves backups of random nodes, slowly and in pieces. Each must hold the state that the log gives for its index.</summary>
+/// <summary>
+/// A simulator workload that reads backups from random nodes slowly and in pieces, so that new snapshots and compactions happen in the
+/// meantime. Each backup must contain the state that replaying the log up to its index produces.
+/// </summary>
 internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slow) : IWorkload
 {
     private const string Guarantee = "BackupsAreComplete";

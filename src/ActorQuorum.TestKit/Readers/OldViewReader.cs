@@ -13,8 +13,9 @@ using Google.Protobuf;
 namespace ActorQuorum.TestKit.Readers;
 
 /// <summary>
-/// Takes the published view of a node, and reads it later: as a range at a past revision, or key by key as <c>HashKV</c> does. The result
-/// must be right, unless the reader is told that it has been compacted.
+/// A simulator workload that tests MVCC reads under compaction. It captures a node's current view (a point-in-time snapshot of the store)
+/// and reads it after a delay: either as a range at a past revision, or key by key as etcd's <c>HashKV</c> does. The result must be
+/// correct, unless the read reports that the data has been compacted.
 /// </summary>
 internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, CommittedChanges committed) : IWorkload
 {
@@ -23,7 +24,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, Co
 
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(400);
 
-    /// <summary>The keys of the clients. Faults change other keys in memory.</summary>
+    /// <summary>The key range of the simulated clients. Other keys are excluded, because faults corrupt some of them in memory.</summary>
     private static readonly KeyInterval s_keys = new("k"u8.ToArray(), "l"u8.ToArray());
 
     private bool _isStopped;
@@ -98,7 +99,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, Co
         {
             if (!expected.TryDequeue(out var next)) return;
 
-            // After a compaction, the node discards its hash and begins again.
+            // A different hash is allowed after a compaction, because a real node then discards its hash and starts again.
             if (!Hash(view, next.Slot).AsSpan().SequenceEqual(next.Hash) && !view.WasCompactedSince)
                 throw new GuaranteeViolationException(Guarantee, $"the hash of a view of {node.Name} has changed without a compaction");
             if (!view.WasCompactedSince) slow.Reached.OldHashes++;

@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace ActorQuorum.TestKit.Runtime;
 
-/// <summary>Interrupts a program that blocks its thread. A wait for a semaphore raises no event, and would hang the test.</summary>
+/// <summary>
+/// A watchdog that interrupts a step of a simulated application when the step blocks its thread for too long in real time. Some blocking
+/// waits, such as those on a semaphore, raise no runtime event that the simulator could detect, and would otherwise hang the test.
+/// </summary>
 internal sealed class BlockedSteps
 {
     private static readonly HashSet<BlockedSteps> s_watched = [];
@@ -37,7 +40,7 @@ internal sealed class BlockedSteps
 
     public void EndStep()
     {
-        // A wait for the lock could itself be interrupted.
+        // Spin instead of blocking, because a blocking wait for the lock could itself be interrupted.
         while (!_gate.TryEnter()) Thread.Yield();
         _thread = null;
         _blockedSeconds = 0;
@@ -80,7 +83,7 @@ internal sealed class BlockedSteps
         }
         catch (ThreadInterruptedException)
         {
-            // The step did not wait after all, and the interruption must not hit the test.
+            // The step never waited, so the interrupt was still pending. Consume it here, so that it does not hit the test.
         }
     }
 }

@@ -3,11 +3,18 @@ using System.Runtime.CompilerServices;
 
 namespace ActorQuorum.TestKit.Runtime;
 
-/// <summary>Where and when a program has thrown an exception.</summary>
+/// <summary>An exception that a simulated program (application process) has thrown, with the program's name and the virtual time.</summary>
 internal sealed record Thrown(Exception Error, string Program, TimeSpan At, StrongBox<bool> HasCrashed);
 
-/// <summary>Finds the exceptions of a run that have ended in a task which nobody has awaited or inspected.</summary>
-/// <remarks>The garbage collector reports such a task once it is unreachable, so this class must not refer to the run.</remarks>
+/// <summary>
+/// Finds unobserved exceptions in a simulation: those that ended up in a task which nothing awaited or inspected, and that could therefore
+/// hide a failed assertion.
+/// </summary>
+/// <remarks>
+/// It records every first-chance exception of the application, and matches them against
+/// <see cref="TaskScheduler.UnobservedTaskException"/>. .NET raises that event only when the task is garbage collected, so this class must
+/// not reference the simulation.
+/// </remarks>
 internal sealed class LostExceptions
 {
     private const int MaxKept = 10_000;
@@ -26,21 +33,25 @@ internal sealed class LostExceptions
     {
         if (thrown.Error is OperationCanceledException) return;
 
-        // The first and the latest ones stay.
+        // When the list is full, drop from the middle, so that the earliest and the latest exceptions are kept.
         if (_thrown.Count == MaxKept) _thrown.RemoveAt(MaxKept / 2);
         _thrown.TryAdd(thrown.Error, thrown);
     }
 
-    /// <summary>A program that has crashed might still have awaited its tasks, so they do not count.</summary>
+    /// <summary>
+    /// Returns the first unobserved exception, or null. Exceptions of a program that has crashed are ignored, because it might have awaited
+    /// the task later.
+    /// </summary>
     /// <param name="tolerates">Selects the exceptions that the test expects.</param>
-    /// <param name="run">The finished run, which is searched for further tasks if something still keeps it in memory.</param>
-    /// <param name="test">The test's function, whose object and captured variables can keep tasks too.</param>
+    /// <param name="run">The finished simulation. If something still keeps it in memory, it is searched for faulted tasks.</param>
+    /// <param name="test">The test's delegate, whose target and captured variables can also keep tasks alive.</param>
     public Thrown? FindFirst(Func<Exception, bool>? tolerates = null, WeakReference? run = null, Delegate? test = null)
     {
         var suspects = _thrown.Values.Where(thrown => !thrown.HasCrashed.Value && new UserSite(new(thrown.Error)).HasUserCode).ToList();
         if (suspects.Count == 0) return null;
 
-        // A stream keeps its exception to itself. If somebody had awaited it, the stack would go on.
+        // Akka.Streams catches exceptions without rethrowing them. If code had awaited the stream's result, the stack trace would extend
+        // beyond the stream.
         if (suspects.Find(thrown => EndsInStream(thrown.Error) && !IsAllowed(thrown.Error, tolerates)) is { } inStream) return inStream;
         GC.Collect();
         GC.WaitForPendingFinalizers();
@@ -49,7 +60,10 @@ internal sealed class LostExceptions
             (kept.Contains(thrown.Error) || s_unobserved.TryGetValue(thrown.Error, out _)) && tolerates?.Invoke(thrown.Error) != true);
     }
 
-    /// <summary>Whether a supervisor may handle an exception: faults cause it in correct code too, or the user expects it.</summary>
+    /// <summary>
+    /// Whether it is acceptable that an exception was swallowed, either because faults cause it in correct code too, or because the test
+    /// tolerates it.
+    /// </summary>
     public static bool IsAllowed(Exception error, Func<Exception, bool>? tolerates) =>
         error is QuorumException { Error: not (QuorumError.TooLarge or QuorumError.UnknownProcessor) } or OperationCanceledException
         || tolerates?.Invoke(error) == true || (error.InnerException is { } cause && IsAllowed(cause, tolerates));

@@ -3,7 +3,10 @@ using System.Reflection;
 
 namespace ActorQuorum.TestKit.Runtime;
 
-/// <summary>Reads what an object contains without running any of its code, so that inspecting a program cannot change it.</summary>
+/// <summary>
+/// Reads an object's fields by reflection without running any of its code, so that the simulator can inspect an application's state without
+/// changing it.
+/// </summary>
 internal static class ObjectFields
 {
     private const BindingFlags Declared = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.DeclaredOnly;
@@ -18,7 +21,9 @@ internal static class ObjectFields
     /// <summary>Whether a value of this type refers to no other object.</summary>
     public static bool IsScalar(Type type) => type.IsPrimitive || type.IsEnum || type == typeof(string);
 
-    /// <summary>From .NET 11 on, a suspended async method can be an object that has no <see cref="Type"/>.</summary>
+    /// <summary>
+    /// Whether a value can be inspected. From .NET 11 on, a suspended async method can be an object for which <c>GetType</c> throws.
+    /// </summary>
     private static bool CanInspect(object? value)
     {
         try

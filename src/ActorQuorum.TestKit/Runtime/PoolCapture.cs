@@ -4,11 +4,19 @@ using Akka.Dispatch;
 
 namespace ActorQuorum.TestKit.Runtime;
 
-/// <summary>Collects the work that a program gives to the thread pool, so that the seed decides when it runs.</summary>
+/// <summary>
+/// Intercepts the work that a simulated application queues to the .NET thread pool, so that the simulation's seed decides when it runs.
+/// .NET has no public hook for this, so the class relies on private members of the runtime.
+/// </summary>
 /// <remarks>
-/// .NET has no public way to do that. But it puts most work into the current thread's own queue. So a program gets a queue that the pool
-/// does not know. Work for the pool's shared queue cannot be taken back, and becomes a <see cref="PoolGuest"/>. .NET's event does not say
-/// which queue it will use. So the guest is put into the own queue's next slot, where work for that queue overwrites it.
+/// <list type="number">
+/// <item>.NET puts most work into the current thread's local work-stealing queue. <see cref="Attach"/> installs a local queue that is not
+/// registered with the pool, so that no pool thread can steal from it.</item>
+/// <item>Work that goes to the pool's global queue cannot be taken back, so a <see cref="PoolGuest"/> holds up the pool thread that
+/// dequeues it.</item>
+/// <item>The runtime's enqueue event does not say which queue will be used. <see cref="Expect"/> therefore writes a placeholder into the
+/// next slot of the local queue. If the placeholder is overwritten, the work was local; otherwise it went to the global queue.</item>
+/// </list>
 /// </remarks>
 internal sealed class PoolCapture
 {
@@ -25,7 +33,7 @@ internal sealed class PoolCapture
         _queue = Activator.CreateInstance(_members.OwnQueue.FieldType, nonPublic: true)!;
         _pop = PrivateMembers.GetMethod<Func<object?>>(_queue.GetType(), _queue, "LocalPop");
 
-        // The constructor would register the queue with the pool, and the finalizer would remove it.
+        // Bypass the constructor, which would register the queue with the pool, and suppress the finalizer, which would unregister it.
         _locals = RuntimeHelpers.GetUninitializedObject(_members.Current.FieldType);
 #pragma warning disable CA1816
         GC.SuppressFinalize(_locals);
@@ -34,13 +42,16 @@ internal sealed class PoolCapture
         _members.AssignedQueue.SetValue(_locals, _members.SharedQueue);
     }
 
-    /// <summary>The work from the own queue. <see cref="Execute"/> runs it.</summary>
+    /// <summary>The work items that were captured in the local queue. <see cref="Execute"/> runs one.</summary>
     public List<object> Ready { get; } = [];
 
-    /// <summary>They must run in this order, because a later one may have no thread before an earlier one has ended.</summary>
+    /// <summary>
+    /// The work items that went to the global queue. They must run in this order, because a later item may not get a pool thread until an
+    /// earlier one has finished.
+    /// </summary>
     public Queue<PoolGuest> Guests { get; } = [];
 
-    /// <summary>Gives the queue to the current thread, and returns the argument for <see cref="Detach"/>.</summary>
+    /// <summary>Installs the capturing queue on the current thread, and returns the previous state for <see cref="Detach"/>.</summary>
     public object? Attach()
     {
         var previous = _members.Current.GetValue(null);
@@ -55,7 +66,9 @@ internal sealed class PoolCapture
         Collect();
     }
 
-    /// <summary>Called just before work is queued. The id is null if the work does not belong to the program.</summary>
+    /// <summary>
+    /// Called just before a work item is queued. <paramref name="id"/> is null if the work does not belong to the simulated application.
+    /// </summary>
     public void Expect(long? id)
     {
         Decide();
@@ -67,13 +80,16 @@ internal sealed class PoolCapture
         _undecided = (guest, slots, index);
     }
 
-    /// <summary>Moves new work to <see cref="Ready"/> and <see cref="Guests"/>. The thread must have no observer.</summary>
+    /// <summary>
+    /// Moves newly queued work to <see cref="Ready"/> and <see cref="Guests"/>. The current thread must have no
+    /// <see cref="RuntimeEvents.Observer"/>.
+    /// </summary>
     public void Collect()
     {
         Decide();
         while (_pop() is { } work)
         {
-            // A mailbox in the pool belongs to the test's own actor system.
+            // A mailbox that is queued to the real pool belongs to the test's own actor system, so pass it on.
             if (work is Mailbox) ThreadPool.UnsafeQueueUserWorkItem((IThreadPoolWorkItem)work, preferLocal: false);
             else Ready.Add(work);
         }
@@ -87,6 +103,7 @@ internal sealed class PoolCapture
 
     private object?[] GetSlots() => (object?[])_members.Slots.GetValue(_queue)!;
 
+    /// <summary>Determines which queue the previous work item went to, by checking whether its placeholder was overwritten.</summary>
     private void Decide()
     {
         if (_undecided is not var (guest, slots, index)) return;
@@ -120,7 +137,7 @@ internal sealed class PoolCapture
             _ = PrivateMembers.GetMethod<Action<ExecutionContext, ContextCallback, object>>(
                 typeof(ExecutionContext), null, PoolGuest.NestedRun);
 
-            // The names in .NET 11 and in .NET 10.
+            // The method's name in .NET 11 and in .NET 10.
             RunTask = PrivateMembers.GetMethod<Action<Task, Thread?>>(typeof(Task), null, "ExecuteDirectly", "ExecuteFromThreadPool");
         }
 

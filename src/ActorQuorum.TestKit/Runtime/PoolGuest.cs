@@ -2,14 +2,25 @@ using System.Diagnostics;
 
 namespace ActorQuorum.TestKit.Runtime;
 
-/// <summary>A program's work in the pool's shared queue, such as a channel's reader or the rest of a method after Task.Yield.</summary>
+/// <summary>
+/// Controls a work item of a simulated application that went to the thread pool's global queue, such as a channel's reader or the
+/// continuation of <c>Task.Yield</c>. Such an item cannot be removed from the queue, so it runs on a real pool thread as a <i>guest</i> of
+/// the simulation.
+/// </summary>
 /// <remarks>
-/// The pool's thread that takes the work waits until the simulation gives it a turn. The simulation then waits until that thread leaves
-/// the program's execution context. So only one thread runs at a time, in an order that the seed decides.
+/// <list type="number">
+/// <item>The pool thread that dequeues the item blocks in <see cref="OnTaken"/>.</item>
+/// <item>When the seed selects the item, <see cref="Run"/> releases that thread and blocks the simulation's thread.</item>
+/// <item>When the pool thread leaves the application's execution context, the simulation continues.</item>
+/// </list>
+/// Only one of the two threads runs at a time, so the order stays deterministic.
 /// </remarks>
 internal sealed class PoolGuest
 {
-    /// <summary>The method of <see cref="ExecutionContext"/> that returns to the previous context.</summary>
+    /// <summary>
+    /// The name of the private <see cref="ExecutionContext"/> method that runs a callback in another context and then restores the previous
+    /// one.
+    /// </summary>
     public const string NestedRun = "RunInternal";
 
     private static readonly TimeSpan s_maxWait = TimeSpan.FromMinutes(5);
@@ -23,7 +34,8 @@ internal sealed class PoolGuest
     private readonly TaskCompletionSource<Exception?> _ended = new();
     private IDisposable? _scope;
 
-    // An exception in such work would end the process with all its tests. It fails one test instead, and costs one thread.
+    // An unhandled exception in such work would terminate the whole test process. Fail one test instead, and block the thread forever so
+    // that the runtime never gets to terminate the process.
     static PoolGuest() => AppDomain.CurrentDomain.UnhandledException += (_, unhandled) =>
     {
         if (s_running is null) return;
@@ -40,7 +52,9 @@ internal sealed class PoolGuest
         return guest;
     }
 
-    /// <summary>Called on a thread of the pool, before it runs any work.</summary>
+    /// <summary>
+    /// Called on a pool thread that has dequeued a work item, before it runs the item. Blocks if the item belongs to a simulation.
+    /// </summary>
     public static void OnTaken(long id)
     {
         PoolGuest? guest;
@@ -51,13 +65,16 @@ internal sealed class PoolGuest
             s_expected.Remove(guest);
         }
 
-        // The pool adds threads quickly while its own wait for tasks.
+        // Block on a task, because the pool quickly adds threads when its own threads are waiting for tasks.
         if (guest._turn.Task.Result is not { } enter) return;
         guest._scope = enter();
         s_running = guest;
     }
 
-    /// <summary>Ends the thread's turn, unless its work only calls back into the test, and will continue afterwards.</summary>
+    /// <summary>
+    /// Returns control to the simulation, unless the work item has left its context only for a nested call into the test and will continue
+    /// afterwards.
+    /// </summary>
     public static void OnContextLeft()
     {
         if (s_running is not null && !new StackTrace().GetFrames().Any(frame => frame.GetMethod()?.Name == NestedRun)) End(error: null);
@@ -71,8 +88,8 @@ internal sealed class PoolGuest
         guest._ended.SetResult(error);
     }
 
-    /// <summary>Gives the work its turn, and returns its exception, if any.</summary>
-    /// <param name="enter">Makes the guest's thread a part of the program, until its result is disposed.</param>
+    /// <summary>Lets the work item run, waits for it, and returns its exception, if any.</summary>
+    /// <param name="enter">Called on the pool thread to install the application's thread-local state, until its result is disposed.</param>
     public Exception? Run(Func<IDisposable> enter)
     {
         _turn.SetResult(enter);
@@ -81,7 +98,7 @@ internal sealed class PoolGuest
             : new TimeoutException($"its thread pool work has not finished within 5 real minutes, on .NET {Environment.Version}");
     }
 
-    /// <summary>Forgets work that did not go to the shared queue.</summary>
+    /// <summary>Discards this guest, because its work item went to the local queue after all.</summary>
     public void Dismiss()
     {
         lock (s_expected) s_expected.Remove(this);

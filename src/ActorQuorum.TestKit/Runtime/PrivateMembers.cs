@@ -2,22 +2,29 @@ using System.Reflection;
 
 namespace ActorQuorum.TestKit.Runtime;
 
-/// <summary>Finds private members of .NET and Akka. A missing one is an error that names the version.</summary>
+/// <summary>
+/// Reflection helpers for the private members of .NET and Akka.NET that the simulator depends on. If a member is missing, the exception
+/// names the unsupported library version.
+/// </summary>
 internal static class PrivateMembers
 {
     private const BindingFlags Any = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance;
 
     public static FieldInfo GetField(Type owner, string name) => owner.GetField(name, Any) ?? throw Lacks(owner, $"{owner.Name}.{name}");
 
-    /// <summary>Returns the method that has one of these names and fits the delegate. A null target leaves it unbound.</summary>
+    /// <summary>
+    /// Returns a delegate for the method that has one of these names and a matching signature. A null target creates a static or
+    /// open-instance delegate.
+    /// </summary>
     public static T GetMethod<T>(Type owner, object? target, params string[] names)
         where T : Delegate =>
         owner.GetMethods(Any).Where(method => names.Contains(method.Name))
             .Select(method => (T?)Delegate.CreateDelegate(typeof(T), target, method, throwOnBindFailure: false))
             .FirstOrDefault(bound => bound is not null) ?? throw Lacks(owner, $"{owner.Name}.{names[0]}");
 
-    /// <param name="neighbour">Any type of the library.</param>
-    /// <param name="what">What is missing.</param>
+    /// <summary>Creates the exception for a missing member.</summary>
+    /// <param name="neighbour">Any type of the library that lacks the member.</param>
+    /// <param name="what">A description of the missing member.</param>
     public static NotSupportedException Lacks(Type neighbour, string what)
     {
         var name = neighbour.Assembly.GetName();

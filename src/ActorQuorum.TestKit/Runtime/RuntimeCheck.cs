@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Runtime;
 
-/// <summary>Provokes the events that the simulator relies on. A runtime without them would hide wrong code.</summary>
+/// <summary>
+/// A one-time self-test that the .NET runtime raises the diagnostic events through which the simulator detects real timers, blocking waits,
+/// new threads and thread pool work. Without those events, nondeterministic application code would go unnoticed.
+/// </summary>
 internal sealed class RuntimeCheck : IThreadObserver
 {
     private static readonly Lazy<string?> s_missing = new(FindMissing);
@@ -8,7 +11,8 @@ internal sealed class RuntimeCheck : IThreadObserver
     private readonly HashSet<EscapeKind> _seen = [];
     private bool _hasSeenPoolWork;
 
-    /// <exception cref="NotSupportedException">The simulator cannot watch programs on this runtime.</exception>
+    /// <summary>Runs the self-test, unless it has already run.</summary>
+    /// <exception cref="NotSupportedException">The runtime does not raise one of the events.</exception>
     public static void Require()
     {
         if (s_missing.Value is { } missing)

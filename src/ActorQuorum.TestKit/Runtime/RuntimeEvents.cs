@@ -3,6 +3,10 @@ using System.Diagnostics.Tracing;
 
 namespace ActorQuorum.TestKit.Runtime;
 
+/// <summary>
+/// The ways in which application code can <i>escape</i> the deterministic simulator, by using a real resource that the seed does not
+/// control.
+/// </summary>
 internal enum EscapeKind
 {
     Timer,
@@ -11,7 +15,10 @@ internal enum EscapeKind
     Socket,
 }
 
-/// <summary>Gets what the code on one thread asks of .NET, before it happens. .NET swallows an exception from these methods.</summary>
+/// <summary>
+/// Is notified synchronously when code on the current thread is about to use a real timer, thread, socket or the thread pool, or throws an
+/// exception. .NET swallows any exception that these methods throw.
+/// </summary>
 internal interface IThreadObserver
 {
     void OnEscape(EscapeKind kind);
@@ -21,7 +28,11 @@ internal interface IThreadObserver
     void OnThrown(Exception error);
 }
 
-/// <summary>Listens to .NET's own events, which arrive on the thread that causes them. They are enabled only while programs run.</summary>
+/// <summary>
+/// Listens to the .NET runtime's diagnostic events (<c>EventSource</c>), so that the simulator notices when application code uses timers,
+/// threads, sockets or the thread pool. The events are raised synchronously on the thread that causes them, and are passed to that thread's
+/// <see cref="Observer"/>. They are enabled only while simulated applications run.
+/// </summary>
 internal sealed class RuntimeEvents : EventListener
 {
     private const int SynchronousWait = 1;
@@ -42,7 +53,7 @@ internal sealed class RuntimeEvents : EventListener
     [field: ThreadStatic]
     public static IThreadObserver? Observer { get; set; }
 
-    /// <summary>Each call needs one of <see cref="Disable"/>.</summary>
+    /// <summary>Enables the events. Calls are reference counted, so each must be paired with a call to <see cref="Disable"/>.</summary>
     public static void Enable()
     {
         lock (s_gate)

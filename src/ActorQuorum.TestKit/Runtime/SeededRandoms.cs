@@ -3,7 +3,10 @@ using ActorQuorum.Core;
 
 namespace ActorQuorum.TestKit.Runtime;
 
-/// <summary>Makes <see cref="Random.Shared"/> and Polly's jitter depend on the seed while a program runs.</summary>
+/// <summary>
+/// Makes <see cref="Random.Shared"/> and Polly's retry jitter deterministic while a simulated application runs, by replacing their private
+/// generators with seeded ones.
+/// </summary>
 /// <remarks>Both have a generator for each thread, so replacing the current thread's generator does not affect other tests.</remarks>
 internal sealed class SeededRandoms
 {
@@ -26,7 +29,7 @@ internal sealed class SeededRandoms
 
     public static void Detach((object? Shared, Random? Polly) previous) => Exchange(previous.Shared, previous.Polly);
 
-    /// <summary>Gives the generators to the current thread, and returns the argument for <see cref="Detach"/>.</summary>
+    /// <summary>Installs the seeded generators on the current thread, and returns the previous ones for <see cref="Detach"/>.</summary>
     public (object? Shared, Random? Polly) Attach() => Exchange(_shared, _polly);
 
     private static (object? Shared, Random? Polly) Exchange(object? shared, Random? polly)
@@ -37,7 +40,10 @@ internal sealed class SeededRandoms
         return previous;
     }
 
-    /// <summary>Returns null if the application has no Polly, or a newer version that uses <see cref="Random.Shared"/>.</summary>
+    /// <summary>
+    /// Returns Polly's per-thread generator, or null if the application does not use Polly or uses a newer version that relies on
+    /// <see cref="Random.Shared"/>.
+    /// </summary>
     private static ThreadLocal<Random>? FindGeneratorOfPolly() =>
         Type.GetType("Polly.Utils.RandomUtil, Polly.Core")?.GetField("Instance")?.GetValue(null) is { } source
             ? ObjectFields.Read(source).OfType<ThreadLocal<Random>>().FirstOrDefault()

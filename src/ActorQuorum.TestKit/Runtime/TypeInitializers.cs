@@ -4,8 +4,14 @@ using System.Runtime.InteropServices;
 
 namespace ActorQuorum.TestKit.Runtime;
 
-/// <summary>Says whether a type's static constructor has run, without running it.</summary>
-/// <remarks>.NET has no API for that, so this reads a flag of the runtime's method table, after checking it on a type of its own.</remarks>
+/// <summary>
+/// Determines whether a type's static constructor has run, without running it, so that the simulator can read an application's static
+/// fields without side effects.
+/// </summary>
+/// <remarks>
+/// .NET has no API for this, so the class reads a flag in the runtime's method table. It first verifies the flag's location on a probe
+/// type.
+/// </remarks>
 internal static class TypeInitializers
 {
     private const string MethodTable = "System.Runtime.CompilerServices.MethodTable";

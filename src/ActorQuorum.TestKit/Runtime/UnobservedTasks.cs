@@ -2,15 +2,19 @@ using System.Runtime.ExceptionServices;
 
 namespace ActorQuorum.TestKit.Runtime;
 
-/// <summary>Finds the faulted tasks that nothing has awaited or inspected, among the objects that a finished run still refers to.</summary>
+/// <summary>Walks the object graph of a finished simulation to find faulted tasks that nothing has awaited or inspected.</summary>
 /// <remarks>
-/// .NET reports such a task only when it is garbage, which it never becomes while the test or a real timer keeps the run in memory.
+/// .NET reports an unobserved task only when it is garbage collected, which never happens while the test or a real timer keeps the
+/// simulation in memory.
 /// </remarks>
 internal static class UnobservedTasks
 {
     private const int MaxObjects = 1_000_000;
 
-    /// <summary>These hold no task of a program: the nodes, reflection, Akka's settings, and test frameworks.</summary>
+    /// <summary>
+    /// Namespaces that are skipped because their objects hold no application tasks: the nodes, reflection, Akka's settings, and test
+    /// frameworks.
+    /// </summary>
     private static readonly string[] s_skippedNamespaces =
     [
         "ActorQuorum.Core", "ActorQuorum.Actors", "ActorQuorum.TestKit.Cluster.Invariants", "ActorQuorum.TestKit.Timelines",
@@ -43,7 +47,10 @@ internal static class UnobservedTasks
         : ObjectFields.IsScalar(type) || type.IsAssignableTo(typeof(System.Reflection.MemberInfo))
             || s_skippedNamespaces.Any(skipped => type.Namespace?.StartsWith(skipped, StringComparison.Ordinal) == true);
 
-    /// <summary>Reading <see cref="Task.Exception"/> would mark the task as observed, and it may belong to another test.</summary>
+    /// <summary>
+    /// Returns a task's exceptions if they are unobserved. It reads private fields, because <see cref="Task.Exception"/> would mark the
+    /// task as observed, and the task may belong to another test.
+    /// </summary>
     private static IEnumerable<Exception> ReadUnobserved(Task task)
     {
         var holder = Read(Read(task, typeof(Task), "m_contingentProperties"), "m_exceptionsHolder");

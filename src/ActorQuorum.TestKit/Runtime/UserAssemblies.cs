@@ -16,7 +16,10 @@ internal enum AssemblyOrigin
     Application,
 }
 
-/// <summary>Tells the user's own assemblies from libraries, so that reports name the user's lines and fields.</summary>
+/// <summary>
+/// Distinguishes the user's own assemblies from libraries by heuristics, so that the simulator's failure reports point to the user's source
+/// lines and static fields.
+/// </summary>
 internal static class UserAssemblies
 {
     private static readonly ConcurrentDictionary<Assembly, (AssemblyOrigin Origin, bool IsOptimized)> s_known = [];
@@ -36,7 +39,8 @@ internal static class UserAssemblies
         var words = name.Split('.');
         if (words[^1].EndsWith("Tests", StringComparison.Ordinal)) return (AssemblyOrigin.Application, isOptimized);
 
-        // A project such as Akka.Shop has its own name as its company, unless it sets one.
+        // The company attribute defaults to the assembly name, which distinguishes a user's project such as Akka.Shop from a published Akka
+        // package.
         var isPublished = assembly.GetCustomAttribute<AssemblyCompanyAttribute>()?.Company != name;
         if ((isPublished && s_platform.Contains(words[0])) || s_assertions.Contains(words[0]))
             return (AssemblyOrigin.Platform, isOptimized);

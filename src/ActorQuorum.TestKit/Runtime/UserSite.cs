@@ -2,7 +2,10 @@ using System.Diagnostics;
 
 namespace ActorQuorum.TestKit.Runtime;
 
-/// <summary>Finds the user's code in a stack, and the libraries that it has called.</summary>
+/// <summary>
+/// Analyses a stack trace to find the user's source line and the library types that this line has called. The simulator uses it to say
+/// where an exception or a nondeterministic call came from.
+/// </summary>
 internal sealed class UserSite
 {
     private readonly List<string> _calledTypes = [];
@@ -15,7 +18,7 @@ internal sealed class UserSite
         {
             if (frame.GetMethod()?.DeclaringType is not { } type) continue;
 
-            // Below the simulator's loop is the test that drives it.
+            // Stop at the simulator's event loop, because the frames beyond it belong to the test that drives the simulation.
             if (type is { Namespace: "ActorQuorum.TestKit.Processes", Name: "Simulation" }) break;
             var origin = UserAssemblies.GetOrigin(type);
             if (origin == AssemblyOrigin.Application) _application.Add(frame);
@@ -28,19 +31,23 @@ internal sealed class UserSite
     /// <summary>Whether the stack has code of the application, or of a package that the application has chosen.</summary>
     public bool HasUserCode => _application.Count + _packages.Count > 0;
 
-    /// <summary>The innermost type of a library, apart from .NET's core. It is empty if the user's code has made the call itself.</summary>
+    /// <summary>
+    /// The innermost library type on the stack, excluding .NET's core library. Empty if the user's code made the call directly.
+    /// </summary>
     public string Caller => _calledTypes.FirstOrDefault("");
 
     public static UserSite Of(Exception error) => new(new(error, fNeedFileInfo: true));
 
     public static UserSite Here(bool withLines = true) => new(new(withLines));
 
-    /// <summary>Returns an exception's message. The message of a cancellation says nothing, so the user's line is added to it.</summary>
+    /// <summary>
+    /// Returns an exception's message. For a cancellation, whose message is uninformative, the user's source line is appended.
+    /// </summary>
     public static string Explain(Exception error) => error is OperationCanceledException
         ? $"{error.Message} The {error.GetType().Name} was thrown {Of(error)}. Catch it where a lock can be lost or a timeout can expire."
         : error.Message;
 
-    /// <summary>Whether the call has passed a type of a library with this text in its name.</summary>
+    /// <summary>Whether the call went through a library type whose full name contains this text.</summary>
     public bool Passes(string type) => _calledTypes.Exists(called => called.Contains(type, StringComparison.Ordinal));
 
     public override string ToString()

@@ -7,7 +7,11 @@ using ActorQuorum.TestKit.Timelines;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>Begins and ends the faults of a search, and restarts the programs that they end.</summary>
+/// <summary>
+/// Carries out the planned faults of a <see cref="FaultSearch"/> (the randomized test of a user's application) in one simulated cluster. It
+/// starts each fault, ends it after a random duration, and restarts the <i>programs</i> (simulated application processes) that a fault has
+/// terminated.
+/// </summary>
 internal sealed class FaultInjector
 {
     private static readonly TimeSpan s_shortest = TimeSpan.FromMilliseconds(20);
@@ -17,7 +21,10 @@ internal sealed class FaultInjector
     private readonly SearchOptions _options;
     private readonly FaultActions _actions;
 
-    /// <summary>The nodes and programs that have a fault. Each has one at a time, and so has the network between the nodes.</summary>
+    /// <summary>
+    /// The targets that currently have a fault. Each node and each program has at most one at a time, and so has the network between the
+    /// nodes, which this object represents in the set.
+    /// </summary>
     private readonly HashSet<object> _busy = [];
 
     public FaultInjector(SimulatedCluster cluster, SearchOptions options)
@@ -35,7 +42,9 @@ internal sealed class FaultInjector
 
     private Timeline Timeline => _cluster.Simulation.Timeline;
 
-    /// <summary>Begins a fault of a program, or of the node that it uses. Returns false if the target cannot have this fault now.</summary>
+    /// <summary>
+    /// Starts a fault on a program, or on the node that the program uses. Returns false if the target cannot have this fault at the moment.
+    /// </summary>
     public bool TryBegin(PlannedFault fault, SimulatedProgram program)
     {
         if (fault.IsExclusive && !AreOver) return false;
@@ -70,7 +79,7 @@ internal sealed class FaultInjector
         };
     }
 
-    /// <summary>Starts a program again once it has ended, as a supervisor would.</summary>
+    /// <summary>Restarts a program once its process has exited, as a process supervisor would.</summary>
     public void Restart(SimulatedProgram program) => Restart(program, program.Current, s_restartDelay);
 
     private IEnumerable<string> NodeNames => _cluster.Nodes.Select(node => node.Name);
@@ -84,7 +93,7 @@ internal sealed class FaultInjector
         if (fault.Effect is FaultEffect.Kill or FaultEffect.Stop)
             return random.Between(longest / 2, longest) / (random.Below(4) == 0 ? 2 : 16);
 
-        // These end soon after the timeout, so that several fit into one seed.
+        // Faults that drop requests or responses usually end just after the request timeout, so that several fit into one seed.
         var beyondTimeout = Min(RequestTimeout * 1.1, longest);
         return fault.Effect is FaultEffect.DropResponses or FaultEffect.DropRequests && random.Below(4) > 0
             ? beyondTimeout
@@ -106,7 +115,7 @@ internal sealed class FaultInjector
 
     private bool TakeDown(SimulatedProgram program, bool isGraceful, TimeSpan duration)
     {
-        // A job that has ended would not run again in production.
+        // Skip a one-off job that has completed, because it would not be restarted in production.
         if (program.Current is { IsCompleted: true, IsService: false }) return false;
         isGraceful &= program.Current.RequestStop is not null;
         return Begin(program, isGraceful ? "is stopped" : "is killed and stays down", duration, () =>

@@ -5,18 +5,23 @@ using static ActorQuorum.TestKit.Searches.FaultEffect;
 namespace ActorQuorum.TestKit.Searches;
 
 /// <summary>
-/// Chooses the faults of each seed, so that the default number of seeds covers the application's call sites.
-/// <list type="number">
-/// <item>A run without faults has listed the call sites, and counted their calls.</item>
-/// <item>Each seed takes one effect from a fixed cycle, because one kind of fault can mask the bugs of another (swarm testing).</item>
-/// <item>Each effect has an order of <see cref="FaultTargets"/>. A seed continues where the previous one stopped.</item>
-/// <item>The seed's remaining faults hit the same targets again, which disturbs the retry or the replica that has taken over.</item>
-/// </list>
-/// A plan depends only on the seed and on the run without faults, so a single seed can be replayed without the seeds before it.
+/// Plans the faults of each seed of a <see cref="FaultSearch"/>, so that the default number of seeds covers all <i>call sites</i>: the
+/// places where the user's application calls the cluster.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>A baseline run without faults has listed the call sites and counted their calls.</item>
+/// <item>Each seed takes one <see cref="FaultEffect"/> from a fixed cycle, because one kind of fault can mask the bugs of another (swarm
+/// testing).</item>
+/// <item>Each effect visits the call sites in a fixed order (<see cref="FaultTargets"/>). A seed continues where the previous seed with
+/// that effect stopped.</item>
+/// <item>The seed's remaining faults hit the same targets again, which disrupts the retry or the replica that has taken over.</item>
+/// </list>
+/// A plan depends only on the seed and on the baseline run, so a single seed can be replayed without the seeds before it.
+/// </remarks>
 /// <param name="allowed">The kinds of fault to use.</param>
 /// <param name="duration">The period in which faults can begin.</param>
-/// <param name="survey">The call sites of the run without faults, in the order of their first calls.</param>
+/// <param name="survey">The call sites of the baseline run, in the order of their first calls.</param>
 internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IReadOnlyList<SiteCalls> survey)
 {
     /// <summary>About three faults fit into the default duration if each outlasts a lease or a request timeout.</summary>
@@ -25,7 +30,10 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
     private const int FaultsPerStorm = 10;
     private const ulong MaxTurns = 1_000_000;
 
-    /// <summary>Null stands for a storm, in which all allowed effects overlap. Frequent causes of bugs appear several times.</summary>
+    /// <summary>
+    /// The effects of consecutive seeds. Null stands for a <i>storm</i>, a seed in which all allowed effects overlap. Effects that often
+    /// expose bugs appear several times.
+    /// </summary>
     private static readonly FaultEffect?[] s_cycle =
     [
         DropResponses, Kill, Pause, Disconnect, DisconnectWithNode, DropRequests, Stop, null,
@@ -42,6 +50,9 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
     {
         if (_effects.Length == 0) return [];
         var random = new SplitMix64(seed ^ 0xFA17_5EED);
+
+        // The seed's position in the cycle selects the effect. The number of earlier seeds with the same effect then selects the targets,
+        // so that each of these seeds continues with the next call sites.
         var (cycles, position) = Math.DivRem(unchecked(seed - 1), (ulong)_cycle.Length);
         var effect = _cycle[position];
         var turnsPerCycle = _cycle.Count(other => other == effect);
@@ -50,7 +61,7 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         var defaultTurns = turnsPerCycle * SearchOptions.DefaultSeeds / _cycle.Length;
         if (effect is null) return PlanStorm(turn, random);
 
-        // The client hides most faults of a single node from the application, so these accompany other faults.
+        // The client hides most single-node faults from the application, so these are only added to other faults, in a third of the seeds.
         var plan = PlanTurn(effect.Value, turn, defaultTurns, random);
         var ofNodes = Array.FindAll(_effects, other => other is CrashNode or PauseNode or DisconnectNode);
         if (ofNodes.Length == 0 || random.Below(3) > 0) return plan;
@@ -58,14 +69,20 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         return [.. plan, new(ofNodes[random.Below(ofNodes.Length)], random.Next()) { Time = time, IsShort = true }];
     }
 
-    /// <summary>Returns a fault of each effect in random order, for a seed in which no call has triggered any by this time.</summary>
+    /// <summary>
+    /// Returns one fault of each effect in random order, as candidates for a seed in which no call has triggered a fault by
+    /// <paramref name="time"/>.
+    /// </summary>
     public IEnumerable<PlannedFault> PlanFallbacks(ulong seed, TimeSpan time)
     {
         var random = new SplitMix64(seed ^ 0xFA11_BACC);
         return _effects.Select(effect => new PlannedFault(effect, random.Next()) { Time = time }).OrderBy(fault => fault.Seed);
     }
 
-    /// <summary>Prefers early calls, which leave time for more faults, and the last call, whose damage nothing repairs.</summary>
+    /// <summary>
+    /// Chooses which of a site's calls triggers the fault. It prefers early calls, which leave time for more faults, and the last call,
+    /// because no later call can repair the state that it leaves behind.
+    /// </summary>
     private static int ChooseCall(int count, SplitMix64 random) => random.Below(8) switch
     {
         < 2 => 0,
@@ -90,7 +107,8 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
             });
         }
 
-        // A single fault is enough for most bugs, and a later one can hide the damage, so some seeds repeat nothing.
+        // A single fault is enough for most bugs, and a later fault can hide its effect, so a quarter of the seeds do not hit their targets
+        // again.
         if (random.Below(4) == 0) return plan;
         for (var index = 0; index < Math.Max(perSeed, FaultsPerSeed - perSeed); index++)
         {
@@ -102,7 +120,10 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         return plan;
     }
 
-    /// <summary>A storm goes through all sites, beginning with those that the other seeds neglect.</summary>
+    /// <summary>
+    /// Plans a storm: many overlapping faults with random effects. Storms cycle through all call sites, beginning with those that the other
+    /// seeds seldom target.
+    /// </summary>
     private List<PlannedFault> PlanStorm(int turn, SplitMix64 random)
     {
         List<PlannedFault> plan = [];

@@ -7,7 +7,11 @@ using ActorQuorum.TestKit.Timelines;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>Tests your programs with randomized fault injection, and shrinks a failure (docs/testing/fault-search.md).</summary>
+/// <summary>
+/// Tests your application against a simulated cluster with randomized fault injection. Your code runs as <i>programs</i> (simulated
+/// processes), and faults are aimed at the places where it calls the cluster. A failure is shrunk to the fewest faults that reproduce it,
+/// as in property-based testing. See docs/testing/fault-search.md.
+/// </summary>
 public static class FaultSearch
 {
     private const string SeedsVariable = "ACTORQUORUM_SEEDS";
@@ -80,7 +84,10 @@ public static class FaultSearch
             : throw new InvalidOperationException($"{SeedsVariable} is '{variable}': use a seed such as 17, or a range such as 1..300.");
     }
 
-    /// <summary>Runs a seed again. A shared mutex counts only if it shows again, because a parallel test can use that mutex too.</summary>
+    /// <summary>
+    /// Runs a seed again to check that it is deterministic. A static semaphore that programs share is reported only if both runs show it,
+    /// because a test that runs in parallel can use that semaphore too.
+    /// </summary>
     private static void CheckSecondRun(SeedOutcome first, SearchContext search, string name)
     {
         var second = SeedOutcome.Run(search, first.Seed, only: null);
@@ -92,7 +99,9 @@ public static class FaultSearch
         if (search.Options.Tolerates?.Invoke(error) != true) throw Report(first with { Failure = new(sharing, error) }, search, name);
     }
 
-    /// <summary>Drops faults while the same failure remains.</summary>
+    /// <summary>
+    /// Shrinks a failure: repeatedly reruns the seed with subsets of its faults, and keeps any subset that still fails in the same way.
+    /// </summary>
     private static SeedOutcome Shrink(SeedOutcome failed, Func<PlannedFault[], SeedOutcome> run)
     {
         var runs = 0;
@@ -106,7 +115,10 @@ public static class FaultSearch
         }
     }
 
-    /// <summary>Most bugs need no fault or one, so those come first.</summary>
+    /// <summary>
+    /// Lists the subsets to try. Most bugs need at most one fault, so the empty set and single faults come first, followed by removing ever
+    /// smaller chunks (delta debugging).
+    /// </summary>
     private static IEnumerable<PlannedFault[]> ListSubsets(List<PlannedFault> faults)
     {
         if (faults.Count > 0) yield return [];

@@ -5,16 +5,23 @@ using static ActorQuorum.TestKit.Searches.FaultEffect;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>A moment at a call site, with the number of times that it occurred in the run without faults.</summary>
+/// <summary>
+/// A point at which a fault can be injected: a moment relative to a call at one call site, with the number of times that it occurred in the
+/// baseline run without faults.
+/// </summary>
 internal readonly record struct FaultTarget(CallSite Site, CallMoment Moment, int Count);
 
 /// <summary>
-/// The endless order in which one effect visits the call sites. Each pass has all primary targets, where the effect most often reveals a
-/// bug, followed by the next few of the other targets, so that a library's many calls cannot crowd out the application's own.
+/// The infinite sequence in which a <see cref="FaultSearch"/> aims one kind of fault at the application's call sites. Each pass contains
+/// all primary targets, where that fault most often reveals a bug, followed by the next few secondary targets, so that a library's many
+/// calls cannot crowd out the application's own.
 /// </summary>
 internal sealed class FaultTargets
 {
-    /// <summary>A library's call that is this frequent follows the application's work, as the commit of a projection does.</summary>
+    /// <summary>
+    /// A library's write that occurs at least this often is assumed to be driven by the application's work, like the commit of a
+    /// projection.
+    /// </summary>
     private const int MinRecurringCalls = 4;
 
     private readonly List<FaultTarget> _primary = [];

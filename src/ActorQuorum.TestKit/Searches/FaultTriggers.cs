@@ -4,7 +4,10 @@ using ActorQuorum.TestKit.Cluster.UserCode;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>Follows the programs' calls in one run, begins each planned fault at its call or time, and records the coverage.</summary>
+/// <summary>
+/// Observes the application's cluster calls during one run of a <see cref="FaultSearch"/>. It starts each planned fault when its triggering
+/// call or time is reached, and records which call sites and errors the run has covered.
+/// </summary>
 internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext search, FaultInjector injector) : IProgramObserver
 {
     private const int MaxDelayDoublings = 13;
@@ -13,7 +16,9 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
 
     private readonly List<PlannedFault> _pending = [];
 
-    /// <summary>The calls in the current period of faults. A test can have several periods, and each starts its plan again.</summary>
+    /// <summary>
+    /// The number of calls per site in the current fault period. A test can have several periods, and each restarts the plan.
+    /// </summary>
     private readonly Dictionary<(CallSite Site, bool HasSucceeded), int> _counts = [];
     private TimeSpan _faultsEnd;
 
@@ -74,7 +79,8 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
     {
         if (!HasStarted || Find(program) is not { } ended) return false;
 
-        // A host that needs the cluster in order to start relies on its supervisor, and has done no work yet.
+        // A host that fails to start because the cluster is unavailable is restarted even if crashes are disabled, because it has done no
+        // work yet and relies on its process supervisor.
         if (!search.Options.Faults.HasFlag(SearchFaults.ProgramCrashes) && !ended.Current.IsStartingHost) return false;
         injector.Restart(ended);
         return true;
@@ -95,7 +101,8 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         if (hasSucceeded) calls.Succeeded = Math.Max(calls.Succeeded, earlierCalls + 1);
         else calls.Started = Math.Max(calls.Started, earlierCalls + 1);
 
-        // Faults delay the work, so a site may no longer reach the number of calls that it had without faults.
+        // Faults delay the application, so a site may never reach the planned call number. In the second half of the period, any call
+        // therefore triggers a pending fault.
         var isOverdue = Coverage.Faults.Count > 0 && _faultsEnd - cluster.Now < search.Options.Duration / 2;
         var due = _pending.Find(fault => (fault.Moment != CallMoment.Before) == hasSucceeded
             && (earlierCalls >= fault.SkippedCalls || isOverdue)

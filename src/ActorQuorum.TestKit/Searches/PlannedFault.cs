@@ -2,7 +2,10 @@ using ActorQuorum.TestKit.Cluster.UserCode;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>The effect of a fault on the program that triggers it, or on the nodes that this program depends on.</summary>
+/// <summary>
+/// What a fault of a <see cref="FaultSearch"/> does to the program (simulated application process) that triggers it, or to the nodes that
+/// this program depends on.
+/// </summary>
 internal enum FaultEffect
 {
     /// <summary>Writes take effect and then time out, while the program keeps its locks.</summary>
@@ -28,6 +31,7 @@ internal enum FaultEffect
     CrashNode,
 }
 
+/// <summary>When a fault starts, relative to the call that triggers it.</summary>
 internal enum CallMoment
 {
     /// <summary>The program has decided to make the call, but has not sent it.</summary>
@@ -40,20 +44,24 @@ internal enum CallMoment
     Later,
 }
 
-/// <summary>One fault of a seed, and when it begins. Shrinking a failure means running the seed with some of these.</summary>
+/// <summary>
+/// One fault in the plan of a seed, and the call or time that triggers it. A failure is shrunk by rerunning the seed with subsets of these.
+/// </summary>
 /// <param name="Effect">The effect of the fault.</param>
-/// <param name="Seed">Determines its length and its other details, so that they stay the same when other faults are dropped.</param>
+/// <param name="Seed">Determines the fault's duration and other details, so that they stay the same when other faults are removed.</param>
 internal sealed record PlannedFault(FaultEffect Effect, ulong Seed)
 {
-    /// <summary>The time after the start of the faults, if no call triggers the fault.</summary>
+    /// <summary>If set, the fault is triggered at this time after the start of the fault period instead of by a call.</summary>
     public TimeSpan? Time { get; init; }
 
-    /// <summary>The call site that triggers the fault. Null stands for any site that the run without faults has not reached.</summary>
+    /// <summary>The call site that triggers the fault. Null matches any site that the baseline run without faults did not reach.</summary>
     public CallSite? Site { get; init; }
 
     public CallMoment Moment { get; init; }
 
-    /// <summary>How many calls from the site pass first. If the fault cannot begin at the next call, it waits for a later one.</summary>
+    /// <summary>
+    /// The number of calls at the site to let through first. If the fault cannot start at the next call, it waits for a later one.
+    /// </summary>
     public int SkippedCalls { get; init; }
 
     /// <summary>Whether the fault waits until all others are over, so that the remaining programs can work during each fault.</summary>

@@ -2,7 +2,10 @@ using ActorQuorum.TestKit.Cluster.UserCode;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>The calls at one call site in one run. The counts cover the period in which faults can begin.</summary>
+/// <summary>
+/// Counts the calls at one call site in one run of a <see cref="FaultSearch"/>, during the period in which faults can start, and records
+/// whether a fault hit the site.
+/// </summary>
 internal sealed class SiteCalls(CallSite site)
 {
     public CallSite Site => site;
@@ -14,7 +17,10 @@ internal sealed class SiteCalls(CallSite site)
     public bool IsHit { get; set; }
 }
 
-/// <summary>The faults, call sites and errors of one run, without any reference to the cluster.</summary>
+/// <summary>
+/// What one run of a <see cref="FaultSearch"/> has exercised: its faults, call sites and errors. It has no reference to the cluster, so
+/// that the cluster can be garbage collected.
+/// </summary>
 internal sealed class RunCoverage
 {
     private readonly OrderedDictionary<CallSite, SiteCalls> _sites = [];
@@ -25,7 +31,7 @@ internal sealed class RunCoverage
     /// <summary>The faults that have begun.</summary>
     public List<PlannedFault> Faults { get; } = [];
 
-    /// <summary>The type and the line of each exception that the application has only logged.</summary>
+    /// <summary>The type and source line of each exception that the application caught and logged.</summary>
     public HashSet<string> LoggedErrors { get; } = [];
 
     public int UnknownOutcomes { get; set; }

@@ -4,10 +4,16 @@ using ActorQuorum.TestKit.Statics;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>The state that all runs of one search share. It refers to no cluster, so that each run can be collected.</summary>
+/// <summary>
+/// The state that all runs of one <see cref="FaultSearch"/> share: the test, its options, the known call sites and the fault planner. It
+/// references no cluster, so that each run can be garbage collected.
+/// </summary>
 internal sealed class SearchContext(Action<SimulatedCluster, SeededFaults> test, SearchOptions options)
 {
-    /// <summary>The same for every range of seeds, so that a seed gets the same faults when it is replayed alone.</summary>
+    /// <summary>
+    /// The seed of the baseline run. It is the same for every range of seeds, so that a seed gets the same faults when it is replayed
+    /// alone.
+    /// </summary>
     public const ulong SurveySeed = 1;
 
     public Action<SimulatedCluster, SeededFaults> Test => test;
@@ -18,10 +24,12 @@ internal sealed class SearchContext(Action<SimulatedCluster, SeededFaults> test,
 
     public StaticStateMonitor Statics { get; } = new();
 
-    /// <summary>Null until the run without faults has listed the call sites, and in a search without faults.</summary>
+    /// <summary>The fault planner. Null until the baseline run has listed the call sites, and in a search without faults.</summary>
     public FaultPlanner? Planner { get; private set; }
 
-    /// <summary>Runs the test without faults, and plans the faults of all seeds from the call sites of that run.</summary>
+    /// <summary>
+    /// Makes the baseline run: runs the test without faults, and creates the <see cref="Planner"/> from the call sites that it reached.
+    /// </summary>
     public SeedOutcome Survey()
     {
         var outcome = SeedOutcome.Run(this, SurveySeed, only: []);

@@ -2,7 +2,9 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>The kinds of fault that a <see cref="FaultSearch"/> can inject.</summary>
+/// <summary>
+/// The kinds of fault that a <see cref="FaultSearch"/> can inject. A <i>program</i> is a simulated process that runs your code.
+/// </summary>
 [Flags]
 public enum SearchFaults
 {
@@ -56,21 +58,30 @@ public sealed record SearchOptions
     /// <summary>The period in which faults can begin. The default is 30 seconds.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The longest fault. Keep it at least twice as long as lock TTLs and request timeouts. The default is 25 seconds.</summary>
-    /// <remarks>If you leave it unset, faults last up to 1.5 times a longer request timeout, but at most five minutes.</remarks>
+    /// <summary>
+    /// The maximum duration of a fault. Keep it at least twice as long as lock TTLs and request timeouts. The default is 25 seconds.
+    /// </summary>
+    /// <remarks>
+    /// If you leave it unset and a client has a long request timeout, the maximum grows to 1.5 times that timeout, up to five minutes.
+    /// </remarks>
     public TimeSpan MaxFault
     {
         get => _maxFault ?? s_defaultMaxFault;
         init => _maxFault = value;
     }
 
-    /// <summary>How long programs may need for their work after the faults. The default is five minutes.</summary>
+    /// <summary>How long the programs may take to finish their work after the faults have ended. The default is five minutes.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(5);
 
-    /// <summary>How long everything runs without faults before the check, so that old leases expire. The default is 15 seconds.</summary>
+    /// <summary>
+    /// How long the simulation continues without faults before your assertions run, so that old leases expire. The default is 15 seconds.
+    /// </summary>
     public TimeSpan SettleTime { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>Selects exceptions that your actors, tasks, streams, leader services, projections and processors may throw.</summary>
+    /// <summary>
+    /// Selects the exceptions that your actors, tasks, streams, leader services, projections and processors may throw without failing the
+    /// search.
+    /// </summary>
     /// <remarks>
     /// Faults cause cancellations and most kinds of <see cref="QuorumException"/> in correct code too, so supervised code may always throw
     /// those, except for <see cref="QuorumError.TooLarge"/> and <see cref="QuorumError.UnknownProcessor"/>.

@@ -4,7 +4,10 @@ using ActorQuorum.TestKit.Cluster.UserCode;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>The coverage of a <see cref="FaultSearch"/> that has passed. <see cref="ToString"/> returns it as text.</summary>
+/// <summary>
+/// Reports what a successful <see cref="FaultSearch"/> has exercised, so that you can judge how much its passing proves.
+/// <see cref="ToString"/> returns the report as text.
+/// </summary>
 /// <remarks>The counts are totals over all seeds, and include only what happened during <see cref="SeededFaults.Run"/>.</remarks>
 public sealed class SearchSummary
 {
@@ -84,7 +87,10 @@ public sealed class SearchSummary
         if (seed.RequestTimeout > _requestTimeout) _requestTimeout = seed.RequestTimeout;
     }
 
-    /// <summary>A retry is a site without a caller, but to the reader it is the same line as the first attempt.</summary>
+    /// <summary>
+    /// Whether no fault hit a call site. A retry after an await appears as a separate site without a known caller, so it counts as hit if a
+    /// fault hit the same source line.
+    /// </summary>
     private bool IsMissed(CallSite site) => !_isHit[site]
         && (site.HasCaller || site.Line is null
             || !_isHit.Any(other => other is { Value: true, Key.HasCaller: true } && other.Key.Line == site.Line));

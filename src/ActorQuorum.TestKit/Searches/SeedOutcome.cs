@@ -6,14 +6,20 @@ using ActorQuorum.TestKit.Timelines;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>Why a seed has failed.</summary>
+/// <summary>Why a seed of a <see cref="FaultSearch"/> has failed.</summary>
 internal sealed record SeedFailure(string Description, Exception? Cause)
 {
-    /// <summary>Is equal for the same bug, whatever its values and times are.</summary>
+    /// <summary>
+    /// A signature that is equal for failures of the same bug, regardless of their values and times. Shrinking uses it to recognize the
+    /// same failure.
+    /// </summary>
     public string Kind => Cause is null ? Description.Split('\n')[0] : $"{Cause.GetType()} {UserSite.Of(Cause)}";
 }
 
-/// <summary>The result of one run of a test. It does not refer to the cluster.</summary>
+/// <summary>
+/// The result of running a user's test once with one seed in a <see cref="FaultSearch"/>. It does not reference the cluster, so that the
+/// cluster can be garbage collected.
+/// </summary>
 internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Timeline, RunCoverage Coverage, LostExceptions Exceptions)
 {
     private static readonly TimeSpan s_maxCatchUp = TimeSpan.FromSeconds(30);
@@ -25,15 +31,18 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
     /// <inheritdoc cref="Statics.StaticStateMonitor.SharedMutex"/>
     public string? SharedMutex { get; init; }
 
-    /// <summary>The digest of the keys at the end.</summary>
+    /// <summary>A hash of the store's contents at the end of a successful run.</summary>
     public string? Content { get; init; }
 
-    /// <summary>Runs a test with all faults of a seed, or with <paramref name="only"/> some.</summary>
+    /// <summary>
+    /// Runs the test with the planned faults of a seed, or with the faults in <paramref name="only"/> if that is not null.
+    /// </summary>
     public static SeedOutcome Run(SearchContext search, ulong seed, IReadOnlyList<PlannedFault>? only)
     {
         var (outcome, cluster) = RunCluster(search, seed, only);
 
-        // A lost exception came first, and often explains a failed check. A run that was cut short may not have awaited it yet.
+        // Report an unobserved exception even if the run has failed, because it often explains the failure. It is only appended then,
+        // because a run that was cut short might have awaited it later.
         if (outcome.Exceptions.FindFirst(search.Options.Tolerates, cluster, search.Test) is not { } lost) return outcome;
         var description = LostExceptions.Describe(lost);
         return outcome with
@@ -65,7 +74,10 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
             entry is null ? " nothing" : TimelineText.Format(entry.Start.Time, $"{entry.Lane}: {entry.Text}");
     }
 
-    /// <summary>Unless the test keeps it, the cluster is garbage when this returns, and so is each task that nothing has awaited.</summary>
+    /// <summary>
+    /// Runs the test in a new cluster. This is a separate, non-inlined method so that the cluster and its unawaited tasks become
+    /// unreachable when it returns, unless the test keeps them.
+    /// </summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static (SeedOutcome Outcome, WeakReference Cluster) RunCluster(
         SearchContext search, ulong seed, IReadOnlyList<PlannedFault>? only)

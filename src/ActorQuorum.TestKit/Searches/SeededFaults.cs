@@ -3,10 +3,13 @@ using ActorQuorum.TestKit.Timelines;
 
 namespace ActorQuorum.TestKit.Searches;
 
-/// <summary>The faults of one seed of a <see cref="FaultSearch"/>.</summary>
+/// <summary>
+/// The faults that a <see cref="FaultSearch"/> has planned for one seed. Your test receives this object, and calls <see cref="Run"/> after
+/// it has started its programs (simulated application processes) and before its assertions.
+/// </summary>
 public sealed class SeededFaults
 {
-    /// <summary>If no call has triggered a fault after this share of the duration, the seed gets a fault anyway.</summary>
+    /// <summary>If no call has triggered a fault after this fraction of the duration, a fault is injected anyway.</summary>
     private const double FallbackShare = 0.75;
 
     private readonly SimulatedCluster _cluster;

@@ -7,12 +7,13 @@ using Member = System.Reflection.MemberInfo;
 namespace ActorQuorum.TestKit.Statics;
 
 /// <summary>
-/// Finds the static fields that a test's code can use, by following the calls in its IL through the application's assemblies. Other
-/// static fields must stay out, because tests on other threads can change them at any time.
+/// Finds the application's static fields that a test can reach, by following the calls in its IL through the application's assemblies.
+/// <see cref="StaticStateMonitor"/> watches only these fields, because tests on other threads can change any other static field at any
+/// time.
 /// </summary>
 /// <remarks>
-/// Every method of a type counts once the code constructs that type or passes it as a type argument, as in <c>AddHostedService</c>,
-/// because a library then calls the methods.
+/// All methods of a type count as reachable once the code constructs that type or passes it as a type argument, as in
+/// <c>AddHostedService</c>, because a library may then call them.
 /// </remarks>
 internal sealed class CodeScan
 {
@@ -39,7 +40,10 @@ internal sealed class CodeScan
         return found;
     }
 
-    /// <summary>The compiler's own static fields, whose types have names such as <c>&lt;&gt;c</c>, only cache delegates and data.</summary>
+    /// <summary>
+    /// Whether a field is a static field of the application. Fields of compiler-generated types such as <c>&lt;&gt;c</c> are excluded,
+    /// because they only cache delegates and data.
+    /// </summary>
     private static bool IsApplicationState(FieldInfo field) =>
         field is { IsStatic: true, IsLiteral: false, DeclaringType: { ContainsGenericParameters: false } owner }
         && UserAssemblies.IsApplication(owner) && !owner.Name.StartsWith('<');
@@ -88,7 +92,7 @@ internal sealed class CodeScan
         _ => 4,
     };
 
-    /// <summary>Code that never runs can name an assembly or a member that is missing.</summary>
+    /// <summary>Returns null if loading fails, because code that never runs can refer to an assembly or a member that is missing.</summary>
     private static T? TryLoad<T>(Func<T?> load)
         where T : class
     {

@@ -4,7 +4,10 @@ using ActorQuorum.TestKit.Runtime;
 
 namespace ActorQuorum.TestKit.Statics;
 
-/// <summary>A static field of the application, with a hash of its content that shows when something has changed it.</summary>
+/// <summary>
+/// A static field of the application under test. <see cref="StaticStateMonitor"/> compares hashes of its contents to detect when a
+/// simulated process changes it.
+/// </summary>
 internal sealed class StaticField(FieldInfo info)
 {
     private const int MaxHashedValues = 128;
@@ -14,10 +17,13 @@ internal sealed class StaticField(FieldInfo info)
     /// <summary>The name in the source. An automatic property stores its value in <c>&lt;Name&gt;k__BackingField</c>.</summary>
     public string Name { get; } = $"{info.DeclaringType!.Name}.{info.Name.TrimStart('<').Split('>')[0]}";
 
-    /// <summary>Reading the field would run its type's initializer, which may need something that the application sets up later.</summary>
+    /// <summary>
+    /// Whether the field's type is initialized. Reading the field earlier would run the type initializer, which may need something that the
+    /// application sets up later.
+    /// </summary>
     public bool CanRead => TypeInitializers.HasRun(info.DeclaringType!);
 
-    /// <summary>Null until the field could be read.</summary>
+    /// <summary>The hash against which changes are detected, or null until the field can be read.</summary>
     public int? Baseline { get; set; }
 
     /// <summary>Returns the field's semaphore, also if a <see cref="Lazy{T}"/> has created it, or null.</summary>
@@ -27,7 +33,7 @@ internal sealed class StaticField(FieldInfo info)
         var value => value as SemaphoreSlim,
     };
 
-    /// <summary>Hashes the first values that the field leads to, breadth first.</summary>
+    /// <summary>Hashes a bounded number of the values that are reachable from the field, breadth first.</summary>
     public int ComputeHash()
     {
         var hash = new HashCode();
@@ -45,7 +51,10 @@ internal sealed class StaticField(FieldInfo info)
         return hash.ToHashCode();
     }
 
-    /// <summary>Other library objects, such as a <c>Regex</c> or <c>JsonSerializerOptions</c>, change only their own caches.</summary>
+    /// <summary>
+    /// Whether to descend into an object's fields. Other library objects, such as a <c>Regex</c> or <c>JsonSerializerOptions</c>, are
+    /// skipped because they change only their own caches.
+    /// </summary>
     private static bool HoldsApplicationData(Type type) =>
         !ObjectFields.IsScalar(type)
         && (type.IsValueType || type.IsArray || UserAssemblies.IsApplication(type)

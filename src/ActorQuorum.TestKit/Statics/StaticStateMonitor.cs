@@ -3,11 +3,13 @@ using ActorQuorum.TestKit.Runtime;
 namespace ActorQuorum.TestKit.Statics;
 
 /// <summary>
-/// Names the static fields that the programs of a search change. All programs run in one real process, so they share these fields, and the
-/// values survive a kill and even the end of a seed. That can hide a lost update, or make correct code fail.
+/// Detects the static fields that <i>programs</i> (simulated application processes) change during a <see cref="FaultSearch"/>, so that the
+/// search can warn about them. All programs run in one real process, so they share these fields, and the values survive a simulated crash
+/// and even the end of a seed. That can hide a lost update, or make correct code fail.
 /// </summary>
 /// <remarks>
-/// The fields cannot be isolated, because the JIT compiler embeds the value of a readonly one, and because tests collect results in them.
+/// The fields cannot be isolated per program, because the JIT compiler embeds the value of a readonly field, and because tests collect
+/// their results in static fields.
 /// </remarks>
 internal sealed class StaticStateMonitor
 {
@@ -52,7 +54,7 @@ internal sealed class StaticStateMonitor
         }
     }
 
-    /// <summary>Called at a program's calls, where a value that the program later resets is visible.</summary>
+    /// <summary>Checks for changes when a program calls the cluster, which catches a value that the program resets later.</summary>
     public void Sample()
     {
         if (_checks++ < MaxChecksInRun) Compare();
@@ -68,8 +70,11 @@ internal sealed class StaticStateMonitor
         }
     }
 
-    /// <summary>Called after each step of a program.</summary>
-    /// <remarks>A release passes the permit straight to a waiter, so the semaphore becomes free only in a step of that waiter.</remarks>
+    /// <summary>Detects two programs that contend for a static semaphore. Called after each step of a program.</summary>
+    /// <remarks>
+    /// A release passes the permit directly to a waiter, so a semaphore that becomes free in a step of a program other than its holder was
+    /// contended.
+    /// </remarks>
     public void CheckMutexes(string program, TimeSpan now)
     {
         foreach (var (field, (semaphore, holder)) in _mutexes)

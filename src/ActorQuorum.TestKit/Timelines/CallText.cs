@@ -6,9 +6,12 @@ using Google.Protobuf;
 
 namespace ActorQuorum.TestKit.Timelines;
 
-/// <summary>A request to the store, in words.</summary>
+/// <summary>
+/// A human-readable description of a request to the store, for the timeline that a failed simulation prints. It also describes the
+/// request's response.
+/// </summary>
 /// <param name="Kind">The kind of the request.</param>
-/// <param name="Key">Its first key, or empty.</param>
+/// <param name="Key">The request's first key, or empty.</param>
 /// <param name="Text">The description.</param>
 internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, string Text)
 {

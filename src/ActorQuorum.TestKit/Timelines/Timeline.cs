@@ -1,33 +1,40 @@
 namespace ActorQuorum.TestKit.Timelines;
 
+/// <summary>The kinds of entry in a simulation's timeline.</summary>
 internal enum StoryKind
 {
-    /// <summary>A change of a role, a line of a log, or an action of the test. Two runs are not compared by these.</summary>
+    /// <summary>A role change, a log line or an action of the test. Notes are ignored when two runs are compared for determinism.</summary>
     Note,
     Call,
     Lock,
 
-    /// <summary>A fault that a search has drawn.</summary>
+    /// <summary>A fault that a fault search has injected.</summary>
     Fault,
 }
 
-/// <summary>A time, and a position among all moments of a run.</summary>
+/// <summary>A point in a run: its virtual time, and a sequence number that orders points with the same time.</summary>
 internal readonly record struct Moment(TimeSpan Time, int Number);
 
-/// <summary>Something that has happened to a node or a program, which is its lane.</summary>
+/// <summary>
+/// An event or an interval in a simulation's timeline. <c>Lane</c> is the name of the node or simulated application that it belongs to.
+/// </summary>
 internal sealed record TimelineEntry(StoryKind Kind, string Lane, string Text, Moment Start)
 {
     public Moment? End { get; set; }
 
     public string? Result { get; set; }
 
-    /// <summary>A hash of the data, because the text can leave some out.</summary>
+    /// <summary>A hash of a call's request, for comparing two runs, because the text may be abbreviated.</summary>
     public int Data { get; set; }
 
     public string Summary => Result is null ? Text : $"{Text} → {Result}";
 }
 
-/// <summary>The story of a run, as a user reads it. It has only text, so it keeps no run in memory.</summary>
+/// <summary>
+/// The human-readable history of a simulation: the calls, locks and faults of its nodes and applications, which a failed test prints. It
+/// holds only text, so it does not keep the simulation in memory. When it is full, it drops the older half of its entries, except for
+/// faults.
+/// </summary>
 internal sealed class Timeline
 {
     private const int MaxEntries = 20_000;
@@ -38,7 +45,7 @@ internal sealed class Timeline
 
     public IReadOnlyList<TimelineEntry> Entries => _entries;
 
-    /// <summary>Whether notes are dropped, because their cause has its own entry.</summary>
+    /// <summary>Whether notes are dropped. This is set while a fault is injected, because the fault has its own entry.</summary>
     public bool IsMuted { get; set; }
 
     public TimelineEntry Begin(TimeSpan now, StoryKind kind, string lane, string text)

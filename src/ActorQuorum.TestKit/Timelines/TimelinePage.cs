@@ -5,13 +5,16 @@ using static ActorQuorum.TestKit.Linearizability.Reporting.HistoryPicture;
 
 namespace ActorQuorum.TestKit.Timelines;
 
-/// <summary>Draws a timeline with the history checker's picture, as one HTML page without scripts or external files.</summary>
+/// <summary>
+/// Renders the timeline of a failed fault search as one HTML page without scripts or external files, with one lane per node or application.
+/// It reuses the diagram of the linearizability checker.
+/// </summary>
 internal static class TimelinePage
 {
     private const int LastEntries = 400;
     private const int EntriesAroundFault = 50;
 
-    /// <summary>Each moment takes this many positions of the picture, so that a short call has room for its text.</summary>
+    /// <summary>The number of horizontal positions per event, so that even a short call has space for its text.</summary>
     private const int Stretch = 2;
 
     private const string Style = """
@@ -26,10 +29,11 @@ internal static class TimelinePage
 
         """;
 
+    /// <summary>Returns the page as HTML.</summary>
     /// <param name="title">The heading.</param>
     /// <param name="failure">What went wrong.</param>
     /// <param name="names">The nodes and programs, in the order of their lanes.</param>
-    /// <param name="timeline">It must have an entry.</param>
+    /// <param name="timeline">The timeline, which must have at least one entry.</param>
     public static string Render(string title, string failure, IEnumerable<string> names, Timeline timeline)
     {
         var all = timeline.Entries;

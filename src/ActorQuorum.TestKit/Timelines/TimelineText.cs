@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace ActorQuorum.TestKit.Timelines;
 
-/// <summary>Prints the end of a timeline, and what has happened around each fault.</summary>
+/// <summary>
+/// Renders the timeline of a simulation as text for the message of a failed test. It shows only the last lines and those around each fault.
+/// </summary>
 internal static partial class TimelineText
 {
     private const int LastLines = 40;
@@ -30,7 +32,10 @@ internal static partial class TimelineText
 
     public static string Format(TimeSpan time, string text) => FormattableString.Invariant($"{time.TotalMilliseconds,12:F3} ms  {text}");
 
-    /// <summary>Returns the last positions of a list, and those near a fault, in order.</summary>
+    /// <summary>
+    /// Returns, in order, the indexes of the last <paramref name="last"/> items and of the items within <paramref name="aroundFault"/>
+    /// positions of a fault.
+    /// </summary>
     public static IEnumerable<int> Select(List<bool> isFault, int last, int aroundFault)
     {
         var faults = Enumerable.Range(0, isFault.Count).Where(index => isFault[index]).ToList();
@@ -38,7 +43,7 @@ internal static partial class TimelineText
             .Where(index => index >= isFault.Count - last || faults.Exists(fault => Math.Abs(fault - index) <= aroundFault));
     }
 
-    /// <summary>Replaces each stretch of lines that only repeat recent ones, as a polling loop writes them, with one line.</summary>
+    /// <summary>Collapses each run of lines that only repeat recent lines, as a polling loop produces them, into a single line.</summary>
     private static List<Line> CollapseRepeats(List<Line> lines)
     {
         List<Line> kept = [];

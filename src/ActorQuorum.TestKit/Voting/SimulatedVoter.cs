@@ -12,7 +12,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
-/// A machine of a <see cref="VotingCluster"/> with its node: the production actors in a simulated process, on a simulated disk and network.
+/// One machine in a simulated broadcast election, the logless protocol in which nodes find each other by UDP broadcast and elect a master.
+/// It runs the production actors in a simulated process, on a simulated disk and network, and is owned by a <see cref="VotingCluster"/>.
 /// </summary>
 internal sealed class SimulatedVoter
 {
@@ -72,7 +73,7 @@ internal sealed class SimulatedVoter
     /// <summary>The age of the process, according to its own clock.</summary>
     public TimeSpan Age => _clock.GetElapsedTime(_startedAt);
 
-    /// <summary>The epoch on disk, as the running process knows it.</summary>
+    /// <summary>The epoch (this election's counterpart of a Raft term) that is stored on the node's disk.</summary>
     public VotingEpoch StoredEpoch => _epochs?.Current ?? VotingEpoch.None;
 
     /// <summary>Whether the node is acting as master, according to its own clock.</summary>

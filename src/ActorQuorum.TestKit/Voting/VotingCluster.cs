@@ -5,9 +5,9 @@ using ActorQuorum.TestKit.Voting.Invariants;
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
-/// Runs the nodes of a constant election on a single thread in virtual time, reproducibly from a seed. It uses the production
-/// actors and core. Only the scheduler, the clock, the network and the disk are simulated. All invariants are checked at every
-/// step.
+/// Simulates the broadcast election, in which nodes find each other by UDP broadcast and elect a master without a replicated log. It runs
+/// the production actors and state machine on a single thread in virtual time, reproducibly from a seed. Only the scheduler, the clock, the
+/// network and the disk are simulated, and all invariants are checked at every step.
 /// </summary>
 internal sealed class VotingCluster
 {

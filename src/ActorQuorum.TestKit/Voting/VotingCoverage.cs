@@ -1,8 +1,7 @@
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
-/// Counts the events in a run of the constant election, so that tests can verify that cases such as failover were actually
-/// exercised.
+/// Counts the events in a simulated broadcast election, so that tests can verify that cases such as failover were actually exercised.
 /// </summary>
 public record VotingCoverage
 {
@@ -15,7 +14,10 @@ public record VotingCoverage
     /// <summary>How often a master stepped down because it had not heard from a majority in time.</summary>
     public long LeasesLost { get; set; }
 
-    /// <summary>The number of formations that were founded.</summary>
+    /// <summary>
+    /// The number of formations that were bootstrapped. A <i>formation</i> is a group of nodes that started electing masters independently
+    /// of any other group.
+    /// </summary>
     public long Formations { get; set; }
 
     /// <summary>How often a node moved to another formation.</summary>

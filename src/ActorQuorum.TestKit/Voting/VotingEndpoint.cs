@@ -10,7 +10,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Voting;
 
-/// <summary>Connects a simulated node to the <see cref="VotingNetwork"/>, for peer messages and discovery broadcasts.</summary>
+/// <summary>
+/// Connects a node of a simulated broadcast election to the <see cref="VotingNetwork"/>, both for messages to its peers and for discovery
+/// broadcasts.
+/// </summary>
 internal sealed class VotingEndpoint(int number, VotingMember member, ulong clusterId, SimulatedProcess process, VotingNetwork network)
     : IBroadcast
 {

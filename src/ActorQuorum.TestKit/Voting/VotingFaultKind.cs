@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Voting;
 
-/// <summary>The faults that the simulator can cause in a constant election.</summary>
+/// <summary>The faults that the simulator can inject into a broadcast election.</summary>
 public enum VotingFaultKind
 {
     /// <summary>A process crashes and is restarted later.</summary>

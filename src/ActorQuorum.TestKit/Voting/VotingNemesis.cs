@@ -7,8 +7,8 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
-/// Injects random faults into a constant election, reproducibly from a seed. Each seed disables some faults and weights the rest
-/// differently.
+/// Injects random faults into a simulated broadcast election, reproducibly from a seed, like Jepsen's nemesis. Each seed disables some
+/// faults and weights the rest differently (swarm testing).
 /// </summary>
 internal sealed class VotingNemesis
 {

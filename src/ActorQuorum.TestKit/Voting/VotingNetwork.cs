@@ -5,7 +5,7 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
-/// The network of a simulated constant election. Datagrams may be lost. Messages arrive in order, unless
+/// The network of a simulated broadcast election. Datagrams may be lost, while messages between peers arrive in order unless
 /// <see cref="StrayPerThousand"/> is set. Nodes are not notified of a cut link, so the peer simply appears silent.
 /// </summary>
 /// <param name="simulation">The simulation that runs the network.</param>

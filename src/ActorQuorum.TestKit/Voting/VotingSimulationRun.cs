@@ -4,8 +4,9 @@ using ActorQuorum.Core.Voting;
 namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
-/// A run of the constant election. First, faults are injected and all invariants are checked at every step (safety). Then the
-/// faults stop, and all nodes must follow one master within a time limit (liveness).
+/// One randomized, deterministic test of the broadcast election, in which nodes find each other by UDP broadcast and elect a master. First,
+/// faults are injected and all invariants are checked at every step (safety). Then the faults stop, and all nodes must follow one master
+/// within a time limit (liveness).
 /// </summary>
 public sealed class VotingSimulationRun
 {

@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
-/// <summary>The network between a program's machine and the nodes. A restart of the program does not change it.</summary>
+/// <summary>
+/// The state of the simulated network between one program (a simulated application process) and the nodes. Faults set its properties, and
+/// the program's gRPC calls consult them. The state persists when the program restarts.
+/// </summary>
 internal sealed class ClientLink(Simulation simulation, SplitMix64 random)
 {
     private static readonly TimeSpan s_maxLatency = TimeSpan.FromMilliseconds(1);
@@ -11,10 +14,10 @@ internal sealed class ClientLink(Simulation simulation, SplitMix64 random)
     private HashSet<string> _side = [];
     private bool _isIsolated;
 
-    /// <summary>Until this time, no packet passes.</summary>
+    /// <summary>Until this time, all packets are dropped in both directions.</summary>
     public TimeSpan CutUntil { get; set; }
 
-    /// <summary>Until this time, requests arrive, but no answer does.</summary>
+    /// <summary>Until this time, requests arrive, but all responses are dropped (a one-way partition).</summary>
     public TimeSpan DeafUntil { get; set; }
 
     public bool IsDeaf => simulation.Now < DeafUntil;
@@ -29,7 +32,7 @@ internal sealed class ClientLink(Simulation simulation, SplitMix64 random)
 
     public bool DropsResponses => simulation.Now < DropsResponsesUntil;
 
-    /// <summary>The node that got the latest message, or null.</summary>
+    /// <summary>The node to which the program last sent a message, or null.</summary>
     public SimulatedNode? LastNode { get; set; }
 
     /// <summary>Until this time, messages take up to <see cref="MaxSlowLatency"/>, and different calls overtake each other.</summary>
@@ -37,7 +40,9 @@ internal sealed class ClientLink(Simulation simulation, SplitMix64 random)
 
     public TimeSpan MaxSlowLatency { get; set; } = TimeSpan.FromMilliseconds(800);
 
-    /// <summary>Whether a cut resets and refuses connections. Otherwise it drops their packets, as a firewall does.</summary>
+    /// <summary>
+    /// Whether a partition resets open connections and rejects new ones. Otherwise it silently drops their packets, as a firewall does.
+    /// </summary>
     public bool ResetsConnections { get; init; }
 
     public bool Reaches(SimulatedNode node) =>
@@ -45,7 +50,9 @@ internal sealed class ClientLink(Simulation simulation, SplitMix64 random)
 
     public TimeSpan NextLatency() => random.Between(TimeSpan.Zero, simulation.Now < SlowUntil ? MaxSlowLatency : s_maxLatency);
 
-    /// <summary>Limits the link to the nodes on the sides that list the program. If none does, it reaches all.</summary>
+    /// <summary>
+    /// Limits the link to the nodes on the same side of the partition as the program. If no side lists the program, it reaches all nodes.
+    /// </summary>
     public void Partition(string program, string[][] sides) =>
         _side = [.. sides.Where(side => side.Contains(program)).SelectMany(side => side)];
 

@@ -4,25 +4,38 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
+/// <summary>The kind of network infrastructure between simulated clients and the nodes.</summary>
 internal enum EntranceKind
 {
     /// <summary>The clients know the address of each node.</summary>
     Direct,
 
-    /// <summary>One address. Each connection goes to a ready node and stays there, as with a Kubernetes Service.</summary>
+    /// <summary>
+    /// A layer 4 load balancer with one address. Each connection goes to a ready node and stays there, as with a Kubernetes Service.
+    /// </summary>
     Balancer,
 
-    /// <summary>One name with all addresses. Each connection takes the next one, whether its node is ready or not.</summary>
+    /// <summary>
+    /// Round-robin DNS: one name resolves to all nodes. Each connection goes to the next node, whether or not that node is ready.
+    /// </summary>
     Name,
 
-    /// <summary>One address. Each call goes to a ready node. The proxy answers pings, cuts quiet streams, and can return 503.</summary>
+    /// <summary>
+    /// A layer 7 proxy with one address. Each call goes to a ready node. The proxy responds to pings itself, closes idle streams, and can
+    /// return 503.
+    /// </summary>
     Proxy,
 }
 
-/// <summary>Decides which node a client reaches at an address.</summary>
+/// <summary>
+/// Simulates what lies between clients and the cluster (a load balancer, DNS, a proxy, or nothing), and decides which node a client reaches
+/// when it connects to an address. It also creates the clients of simulated applications.
+/// </summary>
 /// <param name="cluster">The cluster.</param>
 /// <param name="kind">The network between the clients and the nodes.</param>
-/// <param name="only">The only node behind the address, if it is not one of the cluster's own. It may be solo or restored.</param>
+/// <param name="only">
+/// If not null, the only node behind the address: a node outside the cluster, such as one restored from a backup.
+/// </param>
 internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, SimulatedNode? only = null)
 {
     private static readonly TimeSpan s_healthPeriod = TimeSpan.FromSeconds(2);
@@ -37,7 +50,7 @@ internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, Simu
 
     public EntranceKind Kind => kind;
 
-    /// <summary>Until this time, the address refuses new connections, and a proxy returns 503.</summary>
+    /// <summary>Until this time, new connections are rejected, and a proxy returns 503.</summary>
     public TimeSpan ClosedUntil { get; set; }
 
     /// <summary>New connections to a node with one of these names reach another cluster instead.</summary>
@@ -47,15 +60,17 @@ internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, Simu
 
     /// <summary>Creates the production client. Only its connections are simulated.</summary>
     /// <param name="link">The network of the client's machine.</param>
-    /// <param name="process">Returns the process of the client, which may begin later.</param>
-    /// <param name="options">Null for <see cref="Options"/>.</param>
-    /// <param name="decorate">Wraps the client's gateway, or is null.</param>
+    /// <param name="process">Returns the client's process, which may be created after the client.</param>
+    /// <param name="options">The client's options, or null to use <see cref="Options"/>.</param>
+    /// <param name="decorate">An optional decorator for the client's gateway.</param>
     public QuorumClient Connect(
         ClientLink link, Func<SimulatedProcess> process, QuorumClientOptions? options = null,
         Func<IStoreGateway, IStoreGateway>? decorate = null) =>
         new(options ?? Options, (address, tokens, marks) => new SimulatedChannel(this, link, process, address, tokens, marks), decorate);
 
-    /// <summary>Returns the node for a client's connection with this number, or null if the address refuses it.</summary>
+    /// <summary>
+    /// Returns the node that a client's connection attempt with this sequence number reaches, or null if the connection is rejected.
+    /// </summary>
     public SimulatedNode? Dial(string address, uint number)
     {
         if (cluster.Now < ClosedUntil) return null;
@@ -68,11 +83,11 @@ internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, Simu
         return reached is null ? null : Redirect(reached);
     }
 
-    /// <summary>The node must be running.</summary>
+    /// <summary>Returns the simulated gRPC server of a node, which must be running.</summary>
     public SimulatedServer GetServer(SimulatedNode node) =>
         (Strangers.Values.FirstOrDefault(stranger => stranger.Node == node)?.Servers ?? cluster.Servers).Of(node);
 
-    /// <summary>A member's name need not be a valid name of a host.</summary>
+    /// <summary>Returns a node's address. A host name is generated if the member's name is not a valid host name.</summary>
     private static string GetAddress(SimulatedNode node) =>
         node.Name.Length < 64 && char.IsAsciiLetterLower(node.Name[0]) && node.Name.All(IsInHostName)
             ? $"{node.Name}:2379"
@@ -91,7 +106,7 @@ internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, Simu
         return nodes.Length == 0 ? null : nodes[cluster.Servers.Random.Below(nodes.Length)];
     }
 
-    /// <summary>Finds the ready nodes, now and after each period.</summary>
+    /// <summary>The load balancer's health check: finds the ready nodes, and schedules the next check.</summary>
     private void CheckHealth()
     {
         _ready = [.. cluster.Nodes.Where(node => IsReady(Redirect(node)))];

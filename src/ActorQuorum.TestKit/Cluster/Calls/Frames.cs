@@ -4,7 +4,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
-/// <summary>An encoded message. A service can announce more bytes than it encodes, and write the rest to the body itself.</summary>
+/// <summary>
+/// A gRPC message that a simulated call has serialized into memory. <see cref="Length"/> can exceed the size of <see cref="Bytes"/>,
+/// because a service may declare a larger payload and write the remainder directly to the response body.
+/// </summary>
 internal sealed class EncodedMessage : SerializationContext
 {
     private readonly ArrayBufferWriter<byte> _bytes = new();
@@ -32,7 +35,7 @@ internal sealed class EncodedMessage : SerializationContext
     }
 }
 
-/// <summary>Writes each message to the body of a response, after its length.</summary>
+/// <summary>Writes the response messages of a simulated gRPC call to the response body, each with a length prefix.</summary>
 internal sealed class FrameWriter<T>(PipeWriter body, Marshaller<T> marshaller) : IServerStreamWriter<T>
 {
     public WriteOptions? WriteOptions { get; set; }
@@ -46,7 +49,10 @@ internal sealed class FrameWriter<T>(PipeWriter body, Marshaller<T> marshaller) 
     }
 }
 
-/// <summary>The body of a response. It passes on each message that is complete and flushed.</summary>
+/// <summary>
+/// The response body of a simulated gRPC call. On each flush, it splits the bytes into length-prefixed messages and delivers the complete
+/// ones.
+/// </summary>
 internal sealed class FrameSplitter(Action<byte[]> deliver) : PipeWriter
 {
     private readonly ArrayBufferWriter<byte> _bytes = new();

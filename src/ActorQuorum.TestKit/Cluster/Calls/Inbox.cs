@@ -4,7 +4,10 @@ using Grpc.Core;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
-/// <summary>The messages that have arrived at one end of a call.</summary>
+/// <summary>
+/// The queue of serialized messages that have arrived at the client or server end of a simulated gRPC call. <see cref="Read"/> exposes it
+/// as a gRPC stream reader.
+/// </summary>
 internal sealed class Inbox
 {
     private readonly Queue<byte[]> _messages = [];
@@ -35,7 +38,8 @@ internal sealed class Inbox
 
         public async Task<bool> MoveNext(CancellationToken cancellationToken)
         {
-            // Others run between two messages. A service would otherwise wait at a semaphore, which continues on the thread pool.
+            // Yield between buffered messages so that other work can run. Otherwise a service would have to wait on a semaphore, whose
+            // continuation runs on the real thread pool, outside the simulation.
             if (inbox._messages.Count > 0) await Task.CompletedTask.AnyContext(ConfigureAwaitOptions.ForceYielding);
             while (inbox._messages.Count == 0 && !inbox.HasEnded) await inbox._changed.WaitAsync(cancellationToken).AnyContext();
             if (!inbox._messages.TryDequeue(out var message)) return inbox._error is null ? false : throw inbox._error;

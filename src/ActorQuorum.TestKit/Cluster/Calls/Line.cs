@@ -2,7 +2,10 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
-/// <summary>One direction of a call. Like TCP, it keeps the order, and holds everything back while packets are dropped.</summary>
+/// <summary>
+/// One direction of a <see cref="SimulatedCall"/> (a simulated gRPC call). Like TCP, it delivers messages in order, and while the link
+/// drops packets it holds them back and retransmits periodically.
+/// </summary>
 internal sealed class Line(ClientLink link, SimulatedNode node, SimulatedProcess receiver, bool carriesAnswers = false)
 {
     private static readonly TimeSpan s_resendPeriod = TimeSpan.FromMilliseconds(500);

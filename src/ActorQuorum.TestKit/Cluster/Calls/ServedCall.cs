@@ -6,7 +6,10 @@ using Microsoft.Extensions.Primitives;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
-/// <summary>The server's end of a call. It has no deadline, because the client resets the call then.</summary>
+/// <summary>
+/// The server side of a simulated gRPC call, which the production services receive in place of Kestrel's HTTP context. It has no deadline
+/// of its own, because the client resets the call when the deadline expires.
+/// </summary>
 internal sealed class ServedCall(Metadata headers, Action<byte[]> answer, CancellationToken aborted) : ClientCall
 {
     private readonly List<IDisposable> _resources = [];
@@ -32,7 +35,7 @@ internal sealed class ServedCall(Metadata headers, Action<byte[]> answer, Cancel
         : header.IsBinary ? Convert.ToBase64String(header.ValueBytes)
         : header.Value;
 
-    /// <summary>Tells the client to use a new connection for its next calls.</summary>
+    /// <summary>Simulates HTTP/2 GOAWAY, which makes the client use a new connection for later calls.</summary>
     public required Action GoAway { get; init; }
 
     public override void CloseConnection(TimeSpan after) => GoAway();

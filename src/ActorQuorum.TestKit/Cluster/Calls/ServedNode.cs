@@ -14,8 +14,11 @@ using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
-/// <summary>One process of a simulated node, as the server's services or an embedding program see it.</summary>
-/// <remarks>It lacks the calls for administration.</remarks>
+/// <summary>
+/// Adapts one process of a <see cref="SimulatedNode"/> to the node interfaces that the production gRPC services and embedding applications
+/// use.
+/// </summary>
+/// <remarks>Administrative operations are not supported.</remarks>
 internal sealed class ServedNode(SimulatedCluster cluster, SimulatedNode node) : IQuorumNode, IServedNode
 {
     private readonly ReplicaView _view = node.Actors!.View;
@@ -48,7 +51,10 @@ internal sealed class ServedNode(SimulatedCluster cluster, SimulatedNode node) :
 
     public int KeyCount => _view.State.View.Keys.Live;
 
-    /// <summary>The consistency only turns off the check of the revision, because a repeated write gets its first answer again.</summary>
+    /// <summary>
+    /// Proposes a write. Passing <c>Serializable</c> only disables the simulator's check that the response has a current revision, because
+    /// a retried write receives its original response.
+    /// </summary>
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         SendAsync(RequestKind.Command, Consistency.Serializable, command, cancellationToken);
 

@@ -5,14 +5,17 @@ using Grpc.Core;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
-/// <summary>One call between a client and a server. It ends with the server's status, its deadline, or its connection.</summary>
+/// <summary>
+/// One simulated gRPC call between the production client and a <see cref="SimulatedServer"/>, created by <see cref="SimulatedChannel"/>.
+/// The call completes when the server's status arrives, the deadline expires, the client cancels it or the connection breaks.
+/// </summary>
 #pragma warning disable CA1001 // The token source holds only memory.
 internal sealed class SimulatedCall
 #pragma warning restore CA1001
 {
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>After this time, a client gives up waiting for the answer to a ping, and a proxy cuts a quiet stream.</summary>
+    /// <summary>The time without traffic after which a client's keep-alive ping times out, or a proxy closes an idle stream.</summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(10);
 
     private static readonly string[] s_controlMethods =
@@ -27,7 +30,7 @@ internal sealed class SimulatedCall
     private readonly CancellationTokenSource _reset = new();
     private readonly CancellationTokenRegistration[] _cancellations = [];
 
-    /// <summary>The messages that the client has sent before there was a connection.</summary>
+    /// <summary>The messages that the client sent before the connection was established.</summary>
     private readonly List<Action<Inbox>> _early = [];
     private Line? _up;
     private ServedCall? _served;
@@ -46,7 +49,7 @@ internal sealed class SimulatedCall
 
     public Inbox Answers { get; } = new();
 
-    /// <summary>Gets each message of the server, and null for its status.</summary>
+    /// <summary>Called with each response message, and with null when the server's final status arrives.</summary>
     public Action<byte[]?>? Answered { get; set; }
 
     public Action? Ended { get; set; }

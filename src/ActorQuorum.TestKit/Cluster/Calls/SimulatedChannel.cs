@@ -7,12 +7,15 @@ using Grpc.Core;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
-/// <summary>Replaces HTTP/2 in a client. Its calls end with the statuses that Grpc.Net.Client gives.</summary>
+/// <summary>
+/// The gRPC channel that the production client uses in a simulation, in place of HTTP/2. It sends each call over the simulated network, and
+/// reports failures with the same status codes as Grpc.Net.Client.
+/// </summary>
 internal sealed class SimulatedChannel(
     Entrance entrance, ClientLink link, Func<SimulatedProcess> process, string address, TokenSource? tokens, MarkSource marks)
     : CallInvoker, IChannel
 {
-    /// <summary>A message arrives whole, so no headers come before it.</summary>
+    /// <summary>A task that never completes, because a simulated response arrives in one piece, with no headers before it.</summary>
     private static readonly Task<Metadata> s_noHeaders = new TaskCompletionSource<Metadata>().Task;
 
     private readonly CancellationTokenSource _closed = new();
@@ -32,7 +35,10 @@ internal sealed class SimulatedChannel(
 
     public void Dispose() => _closed.Cancel();
 
-    /// <summary>It awaits nothing, and so needs only the process that runs it, which stands for the threads outside the pool.</summary>
+    /// <summary>
+    /// Makes a call that must work during thread pool starvation, such as a lease keep-alive. It uses callbacks instead of awaits, so it
+    /// runs entirely in the current simulated process, which represents the client's dedicated threads.
+    /// </summary>
     public void CallWithoutPool(UrgentCall urgent)
     {
         var options = new CallOptions(deadline: Scheduler.UtcNow + urgent.Timeout);
@@ -131,7 +137,7 @@ internal sealed class SimulatedChannel(
         return _server = entrance.GetServer(node);
     }
 
-    /// <summary>TCP repeats a lost handshake after a second.</summary>
+    /// <summary>Simulates the TCP handshake, which is retransmitted once after a second. Returns false if both attempts are lost.</summary>
     private async Task<bool> WaitForHandshakeAsync(SimulatedNode node)
     {
         for (var attempt = 0; attempt < 2; attempt++)

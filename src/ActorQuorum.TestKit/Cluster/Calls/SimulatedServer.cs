@@ -9,7 +9,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
-/// <summary>The production services and handler of one process of a node, without Kestrel and its limits.</summary>
+/// <summary>
+/// The gRPC server of one process of a simulated node. It runs the production services and request handler without Kestrel and its limits,
+/// so that simulated applications exercise the real server code. <see cref="SimulatedCall"/> dispatches calls to it.
+/// </summary>
 #pragma warning disable CA1001 // The services end with their simulated process, and hold nothing outside the simulation.
 internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILogger
 #pragma warning restore CA1001
@@ -24,7 +27,8 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
         Node = node;
         _program = new(host, $"the server of {node.Name}", new(simulation, new(simulation)) { Host = node.Process });
 
-        // A meter would stay registered in the test's process. A disposed one records nothing.
+        // Dispose the instruments at once, because their meter would otherwise stay registered in the test process. Disposed instruments
+        // can still be called, but record nothing.
         using var instruments = new ServerInstruments(this, node.Name, MemoryBudget.Unlimited);
 
         var server = new ServiceHost(MemoryBudget.Unlimited, instruments, _program.Time, this);
@@ -58,7 +62,7 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
         }
         catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested)
         {
-            // The client has gone.
+            // The client has cancelled the call or disconnected.
         }
         finally
         {
@@ -95,7 +99,7 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
 
     bool ILogger.IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Error;
 
-    /// <summary>An internal error fails the run. The client would hide it by retrying.</summary>
+    /// <summary>Fails the run when the server logs an error, because the client would otherwise hide the error by retrying.</summary>
     void ILogger.Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? error, Func<TState, Exception?, string> formatter)
     {
         if (logLevel >= LogLevel.Error) Process.Lifetime.Fail(new InvalidOperationException(formatter(state, error), error));

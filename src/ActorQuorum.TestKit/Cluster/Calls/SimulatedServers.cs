@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Cluster.Programs;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
-/// <summary>The servers of a cluster's nodes. Each process of a node gets its server when the first client connects.</summary>
+/// <summary>
+/// Creates and caches the <see cref="SimulatedServer"/> (the gRPC server) of each node of a simulated cluster. A server is created when the
+/// first client connects, and again after its node has restarted.
+/// </summary>
 internal sealed class SimulatedServers(SimulatedCluster cluster)
 {
     private readonly ProgramHost _host = new(cluster) { Random = new(cluster.Seed ^ 0x5E7E_7000) };
@@ -11,10 +14,12 @@ internal sealed class SimulatedServers(SimulatedCluster cluster)
 
     public SplitMix64 Random => _host.Random;
 
-    /// <summary>Whether the logs can have changes of users. A server then searches its log for them, as a real one does.</summary>
+    /// <summary>
+    /// Whether the test uses authentication. A starting server then scans its log for changes to users, as a real server does.
+    /// </summary>
     public bool HasUsers { get; set; }
 
-    /// <summary>The node must be running.</summary>
+    /// <summary>Returns the server of a node, which must be running.</summary>
     public SimulatedServer Of(SimulatedNode node)
     {
         if (_servers.TryGetValue(node, out var server) && !server.Process.IsStopped) return server;

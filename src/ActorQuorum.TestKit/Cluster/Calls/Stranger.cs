@@ -2,22 +2,28 @@ using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
+/// <summary>How a foreign cluster resembles the cluster that a client expects.</summary>
 internal enum StrangerKind
 {
-    /// <summary>One empty node with the cluster's name, like a member that has lost its disk and has founded a cluster.</summary>
+    /// <summary>One empty node with the cluster's name, like a member that has lost its disk and has bootstrapped a new cluster.</summary>
     Empty,
 
     /// <summary>One node that was restored from a backup of the cluster. It has the same users and leases.</summary>
     Restored,
 
-    /// <summary>An empty cluster from the same files. Its cluster id and member ids are the same.</summary>
+    /// <summary>
+    /// An empty cluster that was bootstrapped from the same configuration, so that its cluster ID and member IDs are the same.
+    /// </summary>
     Twin,
 }
 
-/// <summary>A node of a second cluster, which runs in the simulation of the first one.</summary>
+/// <summary>
+/// A node of a second cluster that runs in the same simulation. Tests route a client to it, to check that the client notices when an
+/// address leads to the wrong cluster.
+/// </summary>
 internal sealed record Stranger(SimulatedNode Node, SimulatedServers Servers)
 {
-    /// <summary>Runs until the second cluster serves.</summary>
+    /// <summary>Starts the second cluster, and runs the simulation until it is ready for requests.</summary>
     public static Stranger Start(SimulatedCluster first, StrangerKind kind)
     {
         var nodes = kind == StrangerKind.Twin ? first.Nodes.Count : 1;

@@ -5,23 +5,30 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants;
 
-/// <summary>A condition that must be true at every step of a simulated cluster.</summary>
+/// <summary>
+/// The base class of the safety properties that must hold at every step of a simulated cluster. <see cref="InvariantSet"/> calls the hooks
+/// as the nodes run, and a subclass overrides those that it needs and calls <see cref="Require"/> to fail the run.
+/// </summary>
 internal abstract class ClusterInvariant
 {
     /// <summary>
-    /// Called after a running node has changed. <paramref name="before"/> is the previous state, or all zero after a start.
+    /// Called after the Raft state of a running node has changed. <paramref name="before"/> is the previous state, or all zero after a
+    /// start.
     /// </summary>
     public virtual void Changed(SimulatedNode node, CoreView before)
     {
     }
 
-    /// <summary>Called after a core has handled an input, if <see cref="InvariantSet"/> lists this invariant as per-step.</summary>
+    /// <summary>
+    /// Called after a node's Raft state machine has handled an input, if <see cref="InvariantSet"/> lists this invariant as per-step.
+    /// </summary>
     public virtual void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
     }
 
     /// <summary>
-    /// Called after a core has finished a batch of inputs, if <see cref="InvariantSet"/> lists this invariant as per-step.
+    /// Called after a node's Raft state machine has finished a turn (a batch of inputs), if <see cref="InvariantSet"/> lists this invariant
+    /// as per-step.
     /// </summary>
     public virtual void TurnEnded(SimulatedNode node, Effects effects)
     {

@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Events;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants;
 
-/// <summary>Passes the events of one node's core to the invariants of its cluster, and to the test.</summary>
+/// <summary>
+/// Observes the Raft state machine of one simulated node. It forwards each input and each batch of effects to the cluster's invariants, and
+/// publishes role changes to the test's subscribers.
+/// </summary>
 internal sealed class CoreWatcher(SimulatedNode node, InvariantSet invariants, Subscriptions subscriptions) : ICoreWatcher
 {
     private Role _role = Role.Follower;

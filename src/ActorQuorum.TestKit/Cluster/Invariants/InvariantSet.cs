@@ -14,7 +14,10 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants;
 
-/// <summary>All invariants of one cluster. They are called at every step, and check only what changed.</summary>
+/// <summary>
+/// Holds all invariants of one simulated cluster, and dispatches the nodes' events (steps, sent messages, starts and crashes) to them. The
+/// invariants run at every step, so each checks only what has changed.
+/// </summary>
 internal sealed class InvariantSet
 {
     private readonly Simulation _simulation;
@@ -24,13 +27,16 @@ internal sealed class InvariantSet
     private readonly OnlyDamageIsRepaired _repairs;
     private readonly ReadFilesStay _readFiles = new();
 
-    /// <summary>The invariants that see every input and turn of a core. Keep this list short, because it is on the hot path.</summary>
+    /// <summary>
+    /// The invariants that see every input and every batch of effects of a Raft state machine. Keep this list short, because it is on the
+    /// hot path.
+    /// </summary>
     private readonly List<ClusterInvariant> _perStep;
     private readonly SortedDictionary<int, CoreView> _lastViews = [];
 
     /// <summary>
-    /// Creates the invariants. The caller may add to <paramref name="nodes"/> later. For a solo cluster,
-    /// <paramref name="history"/> contains the inherited entries, starting at index 1.
+    /// Creates the invariants. The caller may add to <paramref name="nodes"/> later. For a cluster that was created from another cluster's
+    /// data, <paramref name="history"/> contains the inherited entries, starting at index 1.
     /// </summary>
     public InvariantSet(
         Simulation simulation, IReadOnlyList<SimulatedNode> nodes, IReadOnlyList<(Entry Entry, long InTerm)>? history = null)
@@ -83,7 +89,7 @@ internal sealed class InvariantSet
     /// </summary>
     public Action? JointConfigurationReceived { get; set; }
 
-    /// <summary>Whether a test has rolled disks back, so that the members need not share one history.</summary>
+    /// <summary>Whether a test has rolled disks back, so that the members' histories may legitimately diverge.</summary>
     public bool AllowsForks { get; private set; }
 
     /// <summary>Turns off the invariants, which assume that disks keep what they have flushed. The test must check the outcome.</summary>

@@ -3,7 +3,10 @@ using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants;
 
-/// <summary>Computes majorities independently of the core, so that a bug in the core cannot mask itself.</summary>
+/// <summary>
+/// Computes majorities for the simulator's invariants. It deliberately duplicates the quorum logic of the Raft core, so that a bug in the
+/// core cannot mask itself.
+/// </summary>
 internal static class Majority
 {
     /// <summary>

@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants;
 
-/// <summary>Limits the number of messages per second, to detect nodes that are stuck replying to each other.</summary>
+/// <summary>
+/// Simulator invariant: the number of Raft messages per virtual second is bounded. This detects nodes that are stuck in a loop of replying
+/// to each other.
+/// </summary>
 internal sealed class NoMessageStorm(Simulation simulation) : ClusterInvariant
 {
     private const int MaxMessagesPerSecond = 50_000;

@@ -6,11 +6,16 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants;
 
-/// <summary>A node stops itself only because of a disk error, a missing processor or an old release. Any other reason is a bug.</summary>
+/// <summary>
+/// Simulator invariant: a node stops itself only because of a disk error, a missing processor (a user's command handler) or a software
+/// version that is too old. Any other reason is a bug.
+/// </summary>
 internal sealed class NoUnexpectedStop : ClusterInvariant
 {
     public void Check(SimulatedNode node)
     {
+        // A node must cope with files that another process holds open and with unavailable values, so those failures do not count as disk
+        // errors.
         if (node.Failure is SharingViolationException or FileHeldException or ValueUnavailableException
             or not (null or IOException or MissingProcessorException or ReleaseTooOldException))
         {

@@ -4,7 +4,10 @@ using PeerMessage = ActorQuorum.Remoting.Messages.PeerMessage;
 
 namespace ActorQuorum.TestKit.Cluster.Network;
 
-/// <summary>The rules that drop, delay or duplicate chosen messages between members.</summary>
+/// <summary>
+/// The rules with which a test drops, delays or duplicates chosen messages between members. <see cref="SimulatedNetwork"/> evaluates them
+/// for each message.
+/// </summary>
 internal sealed class MessageRules
 {
     public Func<MessageInTransit, bool>? Drop { get; set; }

@@ -10,8 +10,9 @@ using Akka.Actor;
 namespace ActorQuorum.TestKit.Cluster.Network;
 
 /// <summary>
-/// A running node on the <see cref="SimulatedNetwork"/>. <paramref name="cluster"/> identifies the cluster that the node really
-/// belongs to, regardless of what its messages claim.
+/// A running node's attachment to the <see cref="SimulatedNetwork"/>. It applies the production checks on incoming connections, and
+/// delivers messages to the node's actors. <paramref name="cluster"/> identifies the cluster that the node really belongs to, regardless of
+/// what its messages claim.
 /// </summary>
 internal sealed class NetworkEndpoint(
     long number, PeerOptions identity, ActorHost actors, Func<MemberId, bool> isPeer, SimulatedProcess process, InvariantSet cluster)
@@ -34,7 +35,10 @@ internal sealed class NetworkEndpoint(
 
     public MessageHeader HeaderTo(MemberId member) => identity.CreateHeader(member);
 
-    /// <summary>The feature level that each member supports, according to its last message since its connection was lost.</summary>
+    /// <summary>
+    /// The feature level (protocol version) that each member reported in its latest message. An entry is removed when the connection is
+    /// lost.
+    /// </summary>
     public Dictionary<MemberId, int> SupportedLevels { get; } = [];
 
     /// <summary>Sends a message to the actor that handles its type, as in production.</summary>
@@ -55,7 +59,9 @@ internal sealed class NetworkEndpoint(
         actors.Node.Tell(new PeerLost(peer));
     }
 
-    /// <summary>Records the sender's level, and returns whether the real <see cref="PeerGate"/> accepts its release.</summary>
+    /// <summary>
+    /// Records the sender's feature level, and returns whether the production <see cref="PeerGate"/> accepts the sender's software version.
+    /// </summary>
     public bool AcceptsRelease(in MessageHeader header)
     {
         SupportedLevels[header.From] = header.SupportedLevel;

@@ -4,7 +4,8 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster.Network;
 
-/// <content>Snapshot transfers, whose chunks can be lost, damaged or misread.</content>
+// Simulates snapshot transfers between nodes, in which a connection can break, a chunk can be corrupted in transit, or the sender can
+// misread a chunk from its disk.
 internal sealed partial class SimulatedNetwork
 {
     /// <summary>
@@ -12,7 +13,9 @@ internal sealed partial class SimulatedNetwork
     /// </summary>
     private const double BytesPerMillisecond = 12_500;
 
-    /// <summary>How often each link has lost its connection.</summary>
+    /// <summary>
+    /// The number of times that each link's connection has broken. A message is lost if this number changes while it is in flight.
+    /// </summary>
     private readonly Dictionary<(MemberId From, MemberId To), int> _cutConnections = [];
 
     /// <summary>The rate at which snapshot messages break their connection. All snapshot messages in flight are then lost.</summary>
@@ -25,7 +28,9 @@ internal sealed partial class SimulatedNetwork
     /// </summary>
     public int MisreadPerThousand { get; set; }
 
-    /// <summary>Sends a message of a snapshot transfer. A chunk takes time, and delays all later messages.</summary>
+    /// <summary>
+    /// Sends a message of a snapshot transfer. A chunk has a transmission time, which delays all later messages on the link.
+    /// </summary>
     private bool SendSnapshot(NetworkEndpoint source, NetworkEndpoint target, SnapshotMessage message)
     {
         var link = (From: source.Identity.Self, To: target.Identity.Self);

@@ -8,13 +8,16 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Cluster.Network;
 
 /// <summary>
-/// Delivers messages between simulated nodes with random latencies. Links preserve message order unless a fault is injected.
+/// The network between the nodes of a <see cref="SimulatedCluster"/>. It delivers messages with random latencies and in order on each link,
+/// unless a fault partitions the network or loses, duplicates, delays or reorders messages.
 /// </summary>
 internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCounts coverage)
 {
     private static readonly TimeSpan MaxReorderDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>Long enough for a write session of a simulated run to expire.</summary>
+    /// <summary>
+    /// The maximum delay of a duplicated write. It is long enough for the write's deduplication session to expire in a simulated run.
+    /// </summary>
     private static readonly TimeSpan MaxCopyDelay = TimeSpan.FromSeconds(10);
     private readonly SortedDictionary<MemberId, NetworkEndpoint> _endpoints = [];
     private readonly Links<MemberId> _links = new(simulation);
@@ -46,13 +49,13 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     public Events.Subscriptions Subscriptions { get; } = new(simulation);
 
-    /// <summary>Whether a command is a numbered write that is in the committed log.</summary>
+    /// <summary>Returns whether a write, identified by its session and sequence number, is in the committed log.</summary>
     public Func<ReadOnlyMemory<byte>, bool> IsCommitted { get; init; } = static _ => false;
 
-    /// <summary>A member whose links carry only so many bytes per second in each direction, or null.</summary>
+    /// <summary>A member whose links have limited bandwidth in each direction, or null.</summary>
     public (MemberId Member, long BytesPerSecond)? SlowMember { get; set; }
 
-    /// <summary>Gets the link of each message that arrives, and the time at which it was sent.</summary>
+    /// <summary>Called for each delivered message with its link and the time at which it was sent.</summary>
     public Action<(MemberId From, MemberId To), TimeSpan>? Delivered { get; init; }
 
     public RunRecorder? Recorder { get; set; }
@@ -140,7 +143,9 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         return MessageEncoding.Decode(MessageEncoding.GetManifest(message), header, body);
     }
 
-    /// <summary>Decides whether a message is lost as it leaves, and reports the loss.</summary>
+    /// <summary>
+    /// Decides whether a message is lost at the time of sending, and if so reports the loss to the recorder and the subscribers.
+    /// </summary>
     private bool Loses(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message)
     {
         var from = source.Identity.Self;
@@ -154,8 +159,9 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     private bool Chance(int perThousand) => _links.Chance(perThousand);
 
     /// <summary>
-    /// Delivers a write again, like an abandoned attempt from an old connection: nobody waits for its answer. A node abandons an attempt
-    /// only together with the right to say "no effect", so the copy of a write that was never committed is dropped.
+    /// Later delivers a duplicate of a forwarded write, like an abandoned attempt on an old connection whose response nobody awaits. The
+    /// duplicate is dropped unless the write is committed by then, because a real node that has abandoned an attempt never reports the
+    /// write as having had no effect, whereas the simulated sender may have done so.
     /// </summary>
     private void RepeatLater((MemberId From, MemberId To) link, Forward forward) =>
         simulation.After(MaxCopyDelay / (1 << (int)simulation.Random.Below(10)), () =>

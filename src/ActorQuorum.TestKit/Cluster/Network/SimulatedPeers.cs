@@ -5,7 +5,10 @@ using ActorQuorum.Remoting.Sockets;
 
 namespace ActorQuorum.TestKit.Cluster.Network;
 
-/// <summary>The connections of one node to the <see cref="SimulatedNetwork"/>.</summary>
+/// <summary>
+/// The implementation of the peer transport (<see cref="IPeers"/>) for a simulated node. It tracks the node's peers, and sends its messages
+/// through the <see cref="SimulatedNetwork"/>.
+/// </summary>
 internal sealed class SimulatedPeers(
     SimulatedNetwork network, MemberId self, IEnumerable<MemberId> peers, Action<PeerMessage> beforeSend, Func<bool> acceptsUnknownPeers)
     : IPeers

@@ -2,17 +2,22 @@ using ActorQuorum.Core;
 
 namespace ActorQuorum.TestKit.Cluster.Programs;
 
-/// <summary>The services that the simulator's own programs share.</summary>
+/// <summary>
+/// State that is shared by the simulated processes which run the simulator's own async code, such as its workloads and gRPC servers.
+/// <see cref="UserHost"/> is the counterpart for a user's code.
+/// </summary>
 internal sealed class ProgramHost(SimulatedCluster cluster)
 {
     public SimulatedCluster Cluster => cluster;
 
-    /// <summary>A stream of its own, so that the programs do not affect the choices of other clients.</summary>
+    /// <summary>A separate random stream, so that these processes do not change the random choices of other clients.</summary>
     public SplitMix64 Random { get; init; } = new(cluster.Seed ^ 0x10C4_5000);
 
     public SimulationThread Thread { get; } = new(cluster.Simulation);
 
-    /// <summary>Fails the run if a program has used another thread.</summary>
+    /// <summary>
+    /// Fails the run if a process has run code on a thread other than the simulation's, which would make the run impossible to replay.
+    /// </summary>
     public void ThrowIfLeft()
     {
         if (Thread.ForeignStack is not { } stack) return;

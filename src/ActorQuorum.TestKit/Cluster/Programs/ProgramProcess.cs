@@ -4,7 +4,11 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster.Programs;
 
-/// <summary>A workload's process. Its tasks, timers and actors run on the simulation's thread, while the process runs.</summary>
+/// <summary>
+/// A simulated process for the simulator's own async code, such as a workload or a gRPC server. It installs a
+/// <see cref="SynchronizationContext"/> that schedules continuations on the simulation's thread after a small random delay, so that they
+/// are deterministic, and pause and crash with the process.
+/// </summary>
 internal sealed class ProgramProcess
 {
     private static readonly TimeSpan s_maxTaskDelay = TimeSpan.FromMicroseconds(200);
@@ -12,7 +16,10 @@ internal sealed class ProgramProcess
     private readonly ProgramHost _host;
     private readonly Context _context;
 
-    /// <summary>The libraries await in a context that is never current, so that no completion runs their code inline.</summary>
+    /// <summary>
+    /// The context in which ActorQuorum's libraries await. It is never the current synchronization context, so their continuations are
+    /// always posted and never run inline.
+    /// </summary>
     private readonly Context _library;
 
     public ProgramProcess(ProgramHost host, string name, SimulatedProcess process)
@@ -32,15 +39,17 @@ internal sealed class ProgramProcess
     /// <summary>Whether the process is paused, or has just resumed and may have overdue timers.</summary>
     public bool IsPaused => _host.Cluster.Now <= Process.PausedUntil;
 
-    /// <summary>Called after each step, inside the program.</summary>
+    /// <summary>Called after each simulation step, in the context of this process.</summary>
     public Action? Stepped { get; set; }
 
     private SplitMix64 Random => _host.Random;
 
-    /// <summary>Starts a task. If it throws, the run fails.</summary>
+    /// <summary>Starts a task. If it throws, the simulation fails.</summary>
     public void Start(Func<Task> work) => Process.After(TimeSpan.Zero, () => _ = GuardAsync(work));
 
-    /// <summary>Runs an action inside the program at once, even during a pause. If it throws, the run fails after the step.</summary>
+    /// <summary>
+    /// Runs an action in the context of this process immediately, even during a pause. If it throws, the simulation fails after the step.
+    /// </summary>
     public void Run(Action action) => Run(_context, action);
 
     /// <summary>Waits for a random time on the program's clock.</summary>
@@ -85,7 +94,9 @@ internal sealed class ProgramProcess
 
         public override ulong NewId() => program.Random.Next();
 
-        /// <summary>Uses another context, because a continuation runs inline if the context that it captured is current.</summary>
+        /// <summary>
+        /// Cancels within a fresh context, because a continuation would run inline if the context that it captured were current.
+        /// </summary>
         public override void Cancel(CancellationTokenSource source) => program.Run(new Context(program), source.Cancel);
 
         public override void Post(SendOrPostCallback d, object? state)

@@ -3,7 +3,14 @@ using ActorQuorum.TestKit.Runtime;
 
 namespace ActorQuorum.TestKit.Cluster.Programs;
 
-/// <summary>Detects code of a simulated program that runs on another thread. Such a run could not be replayed.</summary>
+/// <summary>
+/// Detects when code of a simulated program (application process) runs on a thread other than the simulation's, which would make the run
+/// impossible to replay.
+/// </summary>
+/// <remarks>
+/// Program code runs under an <see cref="ExecutionContext"/> that carries an async-local marker. The marker flows into every task, timer
+/// and thread that the code starts, and its change handler checks the thread on which the context is restored.
+/// </remarks>
 internal sealed class SimulationThread(Simulation simulation)
 {
     /// <summary>.NET's default host starts these threads. They inherit the program's context, but run none of its code.</summary>
@@ -16,7 +23,9 @@ internal sealed class SimulationThread(Simulation simulation)
         else if (!owner.IsCurrent && !IsHarmless()) owner.CheckCurrent();
     });
 
-    /// <summary>A thread that has inherited the program's context must not keep the run in memory.</summary>
+    /// <summary>
+    /// A weak reference, so that a thread which has inherited the program's context does not keep the simulation in memory.
+    /// </summary>
     private readonly WeakReference<Simulation> _simulation = new(simulation);
     private volatile string? _foreignStack;
 
@@ -24,14 +33,14 @@ internal sealed class SimulationThread(Simulation simulation)
     public string? ForeignStack => _foreignStack;
 
     /// <summary>
-    /// Whether a real timer may fire without failing the run. A search rejects the application's timers when they start, so any that fires
-    /// is a library's watchdog, such as Akka's circuit breaker around a call that a killed program has left unfinished.
+    /// Whether a real timer may fire without failing the run. A fault search already fails when the application starts a real timer, so any
+    /// timer that fires is a library's watchdog. An example is Akka's circuit breaker around a call that a killed program left unfinished.
     /// </summary>
     public bool IgnoresRealTimers { get; set; }
 
     public bool IsCurrent => _simulation.TryGetTarget(out var running) && running.ThreadId == Environment.CurrentManagedThreadId;
 
-    /// <summary>Whether the running code stems from a program, on whatever thread.</summary>
+    /// <summary>Whether the running code was started by a program, regardless of the thread that it is on.</summary>
     public bool IsInProgram => s_owner.Value == this;
 
     public ExecutionContext Context => field ??= CreateContext();
@@ -39,7 +48,10 @@ internal sealed class SimulationThread(Simulation simulation)
     /// <summary>Runs a step of a program.</summary>
     public void Run(Action step) => ExecutionContext.Run(Context, static step => ((Action)step!)(), step);
 
-    /// <summary>Returns whether this is the simulation's thread. If not, the run fails, unless a real timer is ignored.</summary>
+    /// <summary>
+    /// Returns whether the caller is on the simulation's thread. If not, this records the stack so that the run fails, unless the caller is
+    /// a real timer and <see cref="IgnoresRealTimers"/> is set.
+    /// </summary>
     public bool CheckCurrent()
     {
         if (IsCurrent) return true;
@@ -50,7 +62,11 @@ internal sealed class SimulationThread(Simulation simulation)
         return false;
     }
 
-    /// <summary>On Windows, the file watcher is a callback of the pool. A program's own I/O is noticed when it continues.</summary>
+    /// <summary>
+    /// Whether the current thread is .NET infrastructure that runs no program code. On Windows, the file watcher uses an I/O completion
+    /// callback instead of a named thread. Ignoring those is safe, because a program's own I/O is still detected when its continuation
+    /// runs.
+    /// </summary>
     private static bool IsHarmless() =>
         s_harmless.Contains(Thread.CurrentThread.Name)
         || (OperatingSystem.IsWindows() && Environment.StackTrace.Contains("IOCompletionPoller", StringComparison.Ordinal));

@@ -6,12 +6,13 @@ using System.Text.Json;
 namespace ActorQuorum.TestKit.Cluster.Recording;
 
 /// <summary>
-/// Writes recorded objects as JSON, without their null properties. <see cref="JsonSerializer"/> would have to generate code for the
-/// anonymous types, which a native <c>aq</c> cannot do.
+/// Serializes the anonymous objects of a simulation recording as JSON, omitting null properties. It uses reflection, because
+/// <see cref="JsonSerializer"/> needs runtime code generation for anonymous types, which the Native AOT build of the <c>aq</c> tool does
+/// not have.
 /// </summary>
 internal static class RecordedJson
 {
-    /// <summary>Pass each anonymous object through this method, so that the native compiler keeps its properties.</summary>
+    /// <summary>Pass each anonymous object through this method, so that trimming preserves its properties.</summary>
     public static object Keep<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(T value)
         where T : class => value;
 

@@ -3,7 +3,10 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Cluster.Recording;
 
-/// <summary>The message fields that the replay page shows. Fields that do not apply to the message type are null.</summary>
+/// <summary>
+/// A message between nodes as it appears in a recording of a simulation, which a web page replays as an animation. Fields that do not apply
+/// to the message type are null.
+/// </summary>
 internal sealed record RecordedMessage(string Kind, long? Term = null)
 {
     public bool? IsPreVote { get; init; }

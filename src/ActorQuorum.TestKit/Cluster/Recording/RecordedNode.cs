@@ -3,8 +3,8 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.TestKit.Cluster.Recording;
 
 /// <summary>
-/// The state of a node in a recording. Members are identified by name. <c>Start</c> is the last compacted index, and <c>Terms</c>
-/// describes the entries after it as [term, count] pairs.
+/// The state of a node in a recording of a simulation, which a web page replays as an animation. Members are identified by name.
+/// <c>Start</c> is the last compacted index, and <c>Terms</c> describes the entries after it as [term, count] pairs.
 /// </summary>
 internal sealed record RecordedNode(string Name, long Term, string? Vote, long Start, IReadOnlyList<long[]> Terms)
 {

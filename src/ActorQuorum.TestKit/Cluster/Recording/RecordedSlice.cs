@@ -3,7 +3,10 @@ using System.Text.Json;
 
 namespace ActorQuorum.TestKit.Cluster.Recording;
 
-/// <summary>One virtual second of a recording: the state at its beginning, and its events, as JSON.</summary>
+/// <summary>
+/// One virtual second of a simulation's recording, as JSON: the cluster's state at its start, and the events during it. Each slice has its
+/// own state, so the replay page can start at any slice. Events beyond the size limit are dropped.
+/// </summary>
 internal sealed class RecordedSlice
 {
     private const int MaxBytes = 8 << 20;

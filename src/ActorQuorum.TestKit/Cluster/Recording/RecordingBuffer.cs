@@ -1,8 +1,8 @@
 namespace ActorQuorum.TestKit.Cluster.Recording;
 
 /// <summary>
-/// Holds the slices of a recording in bounded memory. If the window has no start time, the buffer keeps both ends of the run. The
-/// first slices are shown if the run succeeds, and the last slices if it fails.
+/// Holds the one-second slices that <see cref="RunRecorder"/> records of a simulation, in bounded memory. If the window has no start time,
+/// the buffer keeps both ends of the run: the first slices are shown if the run succeeds, and the last slices if it fails.
 /// </summary>
 internal sealed class RecordingBuffer(RecordingWindow window, Func<object> captureState)
 {

@@ -5,8 +5,8 @@ using ActorQuorum.Remoting.Messages;
 namespace ActorQuorum.TestKit.Cluster.Recording;
 
 /// <summary>
-/// Records a cluster's events for the replay page without affecting the run. Events carry absolute values rather than deltas, so
-/// it is safe to apply an event to a state that already reflects it.
+/// Records the events of a simulated cluster, without affecting the run, for the web page that replays the run as an animation. Events
+/// carry absolute values rather than deltas, so it is safe to apply an event to a state that already reflects it.
 /// </summary>
 internal sealed class RunRecorder
 {
@@ -151,6 +151,7 @@ internal sealed class RunRecorder
     private void Add<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(T recordedEvent)
         where T : class => _slices.At(_cluster.Now)?.Add(recordedEvent);
 
+    /// <summary>Records a key event as a marker. Markers cover the whole run, including the time outside the recording window.</summary>
     private void Mark(string what, string? node)
     {
         if (_marks.Count < MaxMarks) _marks.Add(RecordedJson.Keep(new { at = Now, @is = what, node }));

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace ActorQuorum.TestKit.Cluster.Recording;
 
 /// <summary>
-/// The recorded part of a run, for the replay page. <c>Marks</c> contains the key events of the whole run as JSON. All times in
-/// the JSON are microseconds of virtual time.
+/// The recorded part of a simulation, which a web page replays as an animation. <c>Marks</c> contains the key events of the whole run as
+/// JSON. All times in the JSON are microseconds of virtual time.
 /// </summary>
 internal sealed record RunRecording(
     TimeSpan End, GuaranteeViolationException? Violation, byte[] Marks, IReadOnlyCollection<RecordedSlice> Slices)

@@ -4,7 +4,10 @@ using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.TestKit.Cluster.Scripts;
 
-/// <summary>Starts a simulated cluster from the settings of a real one, with the reader that <c>aq run</c> uses.</summary>
+/// <summary>
+/// Starts a <see cref="SimulatedCluster"/> from the HOCON settings of a real cluster. It parses them with the same reader as the server
+/// command <c>aq run</c>, so that a test uses its production settings.
+/// </summary>
 internal static class ConfiguredCluster
 {
     public static SimulatedCluster Start(
@@ -18,7 +21,7 @@ internal static class ConfiguredCluster
 
         NodeOptions Configure(NodeOptions simulated)
         {
-            // A node that the test adds later gets the settings of the first founder.
+            // A node that the test adds later gets the settings of the first initial member.
             var read = founders.Find(founder => founder.Name == simulated.Name) ?? founders[0];
             var options = read with { Name = simulated.Name, Members = simulated.Members, DataDirectory = simulated.DataDirectory };
             return configure?.Invoke(options) ?? options;

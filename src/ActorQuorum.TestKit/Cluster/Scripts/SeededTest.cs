@@ -4,7 +4,10 @@ using ActorQuorum.TestKit.Timelines;
 
 namespace ActorQuorum.TestKit.Cluster.Scripts;
 
-/// <summary>Runs a user's test with one seed, and describes its failure.</summary>
+/// <summary>
+/// Runs a user's test against a simulated cluster for one seed, and turns a failure into a <see cref="SimulationFailedException"/> with the
+/// seed and the last events. It implements <see cref="SimulatedCluster.Replay"/>, and the fault search shares its helpers.
+/// </summary>
 internal static class SeededTest
 {
     private const int MaxPrinted = 100;
@@ -55,7 +58,10 @@ internal static class SeededTest
         if (cluster.HasUserCode) cluster.UserHost.Resources.ForEach(resource => resource.Dispose());
     }
 
-    /// <summary>Compares the keys of the running nodes that are equally far. A run with damaged values cannot read all.</summary>
+    /// <summary>
+    /// Compares the stores of running nodes that have applied the same entries, and describes the first difference, or returns null.
+    /// Outside strict mode, a store that cannot be read because of corrupt values is described too, instead of throwing.
+    /// </summary>
     public static string? FindDisagreement(SimulatedCluster cluster)
     {
         try
@@ -86,7 +92,7 @@ internal static class SeededTest
         return new((long)cluster.Seed, text, cause) { Description = description };
     }
 
-    /// <summary>Many seeds of a test give the same warning.</summary>
+    /// <summary>Prints a warning unless it has been printed before, because many seeds of a test produce the same warning.</summary>
     public static void PrintOnce(string warning)
     {
         lock (s_printed)

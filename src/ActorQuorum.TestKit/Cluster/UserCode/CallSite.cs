@@ -7,6 +7,7 @@ using ActorQuorum.TestKit.Runtime;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
+/// <summary>The kinds of call that a simulated application makes to the cluster.</summary>
 internal enum CallKind
 {
     Write,
@@ -21,31 +22,43 @@ internal enum CallKind
     Lease,
 }
 
-/// <summary>A place in a program that calls the cluster. A search aims its faults at these places.</summary>
+/// <summary>
+/// A location in an application's code that calls the cluster. A fault search (a randomized test) injects faults just before or after the
+/// calls at these sites.
+/// </summary>
 /// <param name="kind">The kind of the call.</param>
-/// <param name="description">The first call that was made there, with the user's line.</param>
-/// <param name="isForApplication">Whether the application asks for the call, as opposed to a library's own bookkeeping.</param>
+/// <param name="description">Describes the first call that was made at this site, with its source line.</param>
+/// <param name="isForApplication">Whether the application requested the call, as opposed to a library's own bookkeeping.</param>
 internal sealed class CallSite(CallKind kind, string description, bool isForApplication)
 {
     public CallKind Kind => kind;
 
     public bool IsForApplication => isForApplication;
 
-    /// <summary>Identifies the operation and the application's line, whoever has called that line. Null if it is unknown.</summary>
+    /// <summary>
+    /// Identifies the operation and the application's source line, regardless of that line's caller. Null if the line is unknown.
+    /// </summary>
     public string? Line { get; init; }
 
-    /// <summary>Whether the line's caller is known. A line in a loop has no known caller from the loop's first await on.</summary>
+    /// <summary>
+    /// Whether the caller of the line's method is known. After the method's first await, the stack no longer shows its caller.
+    /// </summary>
     public bool HasCaller { get; init; }
 
     public override string ToString() => description;
 }
 
-/// <summary>Recognizes the call sites of one search from the stack, so that all its runs use the same <see cref="CallSite"/>.</summary>
+/// <summary>
+/// Identifies call sites from the stack trace, so that all runs of one fault search map the same code to the same <see cref="CallSite"/>.
+/// </summary>
 /// <remarks>
-/// A site is the two innermost frames of the application, so that each caller of a helper such as <c>SaveAsync</c> has its own. In
-/// optimized code, inlining and IL offsets change whenever the JIT compiler recompiles a method, so a seed could not be replayed. There
-/// only async methods count, which are never inlined, and the first word of the key takes the place of the offset. A call that
-/// a library makes by itself, such as a projection's commit, is recognized by that library's async method.
+/// <list type="bullet">
+/// <item>A site is normally the two innermost application frames, so that each caller of a helper such as <c>SaveAsync</c> is a separate
+/// site.</item>
+/// <item>In optimized code, inlining and IL offsets change whenever the JIT compiler recompiles a method, which would prevent replaying a
+/// seed. Only async methods count there, because they are never inlined, and the first word of the key replaces the offset.</item>
+/// <item>A call that a library makes by itself, such as a projection's commit, is identified by that library's async method.</item>
+/// </list>
 /// </remarks>
 internal sealed class CallSites
 {
@@ -59,7 +72,7 @@ internal sealed class CallSites
     /// <param name="kind">The kind of the call.</param>
     /// <param name="operation">The name of the request.</param>
     /// <param name="keyWord">The first word of the key or the lock's name.</param>
-    /// <param name="text">The call in words.</param>
+    /// <param name="text">A readable description of the call.</param>
     public CallSite? Find(CallKind kind, string operation, string keyWord, string text)
     {
         var stack = ListFrames(withLines: false).ToList();
@@ -78,17 +91,25 @@ internal sealed class CallSites
         return _known[key] = new(kind, $"{text} {place}", isForApplication) { Line = line, HasCaller = frames.Count > 1 };
     }
 
-    /// <summary>The frames below a switch of the execution context belong to whatever has completed the awaited task.</summary>
+    /// <summary>
+    /// Lists the stack frames up to the nearest switch of the execution context. Frames beyond it belong to the unrelated code that
+    /// completed the awaited task.
+    /// </summary>
     private static IEnumerable<StackFrame> ListFrames(bool withLines) => new StackTrace(withLines).GetFrames()
         .Where(frame => frame.GetMethod()?.DeclaringType is not null)
         .TakeWhile(frame => frame.GetMethod()!.DeclaringType != typeof(ExecutionContext));
 
-    /// <summary>An async method appears twice in a stack: as its state machine, and as the stub that has started it.</summary>
+    /// <summary>
+    /// Whether a frame is application code. An async method appears twice in a stack, as its state machine and as the stub that started it,
+    /// so the stub is excluded.
+    /// </summary>
     private static bool IsOfApplication(StackFrame frame) =>
         frame.GetMethod() is { } method && UserAssemblies.IsApplication(method.DeclaringType!)
         && !method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false);
 
-    /// <summary>Whether a type is an async method of a library above the store, such as the journal.</summary>
+    /// <summary>
+    /// Whether a type is the state machine of an async method in a library that builds on the store, such as the journal plugin.
+    /// </summary>
     private static bool IsLibraryMethod(Type type) =>
         IsAsyncMethod(type) && type.Assembly != typeof(QuorumStore).Assembly && type.Assembly != typeof(CallSites).Assembly;
 

@@ -2,16 +2,25 @@ using ActorQuorum.TestKit.Runtime;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>Explains to a user where a program leaves the simulation, and what to write instead.</summary>
+/// <summary>
+/// Classifies <i>escapes</i> and builds their error messages. An escape is application code that uses something the deterministic simulator
+/// cannot control: a real timer, a new thread, a blocking wait or a socket. Each message says where it happened and what to write instead.
+/// </summary>
 internal static class EscapeGuard
 {
-    /// <summary>These libraries guard their own work with real timeouts of many seconds, and offer no other clock.</summary>
+    /// <summary>
+    /// Libraries whose real timers are tolerated, because they only guard the library's own work with a timeout of many seconds and cannot
+    /// be given another clock.
+    /// </summary>
     private static readonly string[] s_watchdogs =
     [
         "Akka.Util.Internal.AtomicState", "Akka.Persistence.PersistenceExtension", "Microsoft.Extensions.Hosting.Internal.Host",
     ];
 
-    /// <summary>A new materializer asks its own actor, and blocks until the answer.</summary>
+    /// <summary>
+    /// Whether the code is starting an Akka.Streams materializer, which sends a request to its own actor and blocks until the reply
+    /// arrives.
+    /// </summary>
     public static bool IsStartOfStream(UserSite site) => site.Passes("Akka.Streams.Implementation.ActorMaterializerImpl");
 
     public static bool IsWatchdog(UserSite site) =>

@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>Lets a search follow the calls of all programs, and inject a fault exactly before or after one.</summary>
+/// <summary>
+/// Receives the cluster calls of all simulated programs (application processes). A fault search, the TestKit's randomized test, implements
+/// it to inject a fault immediately before or after a chosen call.
+/// </summary>
 internal interface IProgramObserver
 {
     CallSites Sites { get; }
@@ -18,9 +21,11 @@ internal interface IProgramObserver
 
     void OnLockLost(string program);
 
-    /// <summary>Called with the type and the line of an exception that the application has only logged.</summary>
+    /// <summary>Called with the type and source line of an exception that the application caught and logged.</summary>
     void OnLoggedError(string description);
 
-    /// <summary>Called when an outage has ended a program. Returns whether the program will be started again.</summary>
+    /// <summary>
+    /// Called when a program has exited with an exception that a cluster outage caused. Returns whether the program will be restarted.
+    /// </summary>
     bool TryRestart(string program);
 }

@@ -8,10 +8,13 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>Gives our own libraries a simulated program's clocks, network and lock observer.</summary>
-/// <param name="process">The program.</param>
-/// <param name="link">The network of its machine.</param>
-/// <param name="urgent">Stands for the threads outside the pool, which keep the deadlines of leases.</param>
+/// <summary>
+/// The ambient context through which ActorQuorum's client libraries run inside a simulated program (application process). It replaces their
+/// clocks, scheduling and network with simulated ones, and reports their calls and locks to the test's timeline.
+/// </summary>
+/// <param name="process">The program's process.</param>
+/// <param name="link">The network link of the program's machine.</param>
+/// <param name="urgent">Represents the client's dedicated threads, which meet lease deadlines even when the thread pool is starved.</param>
 internal sealed class LibraryContext(UserProcess process, ClientLink link, SimulatedProcess urgent)
     : SchedulingContext, IClientNetwork, IHasLockObserver
 {

@@ -9,14 +9,17 @@ using ActorQuorum.TestKit.Timelines;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>Writes the calls and locks of one program to the timeline, and reports them to a search.</summary>
+/// <summary>
+/// Tracks the cluster calls and locks of one simulated program (application process). It writes them to the timeline that a failed test
+/// prints, and reports them to the fault search, if one is running, so that the search can inject faults around them.
+/// </summary>
 internal sealed partial class ProgramStory(UserProcess process) : ILockObserver
 {
     private readonly List<TimelineEntry> _open = [];
     private readonly Dictionary<QuorumLock, TimelineEntry> _held = [];
     private readonly HashSet<string> _lockNames = [];
 
-    /// <summary>The locks that the program holds, and the locks and answers that it waits for.</summary>
+    /// <summary>Describes the locks that the program holds, and the locks and responses that it is waiting for.</summary>
     public IEnumerable<string> Open => _open.CountBy(entry => entry.Kind == StoryKind.Call ? $"awaits {entry.Text}" : entry.Text)
         .Select(same => same.Value == 1 ? same.Key : $"{same.Key} ({same.Value} times)");
 
@@ -51,7 +54,8 @@ internal sealed partial class ProgramStory(UserProcess process) : ILockObserver
             return response;
         }
 
-        // The continuation runs when the process resumes, and never if it was killed.
+        // A fault injected just before the call has paused or killed the process. The continuation runs when the process resumes, or never
+        // if it was killed.
         async Task<CommandResult> SendAfterPauseAsync()
         {
             await Task.CompletedTask.AnyContext(ConfigureAwaitOptions.ForceYielding);
@@ -142,7 +146,7 @@ internal sealed partial class ProgramStory(UserProcess process) : ILockObserver
         process.Host.Observer?.OnLockLost(process.Name);
     }
 
-    /// <summary>Returns the call's site, or null if no fault can be aimed at it.</summary>
+    /// <summary>Reports an upcoming call to the fault search and returns the call's site, or null if no fault can target it.</summary>
     private CallSite? ReportCall(CallKind kind, string operation, string key, string text)
     {
         if (process.Host.Observer is not { } observer || process.Process.IsStopped) return null;

@@ -10,19 +10,27 @@ using Akka.Event;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>Puts the actor systems of one program under the simulator's control.</summary>
+/// <summary>
+/// Puts the Akka.NET actor systems of one simulated program (application process) under the simulator's control. It replaces every
+/// dispatcher with the simulated one, reports actor failures that supervision would hide, and warns about features that need real time or
+/// sockets.
+/// </summary>
 internal sealed class UserActors(UserProcess process)
 {
     private const string Dispatchers = "akka.persistence.dispatchers.default";
 
-    /// <summary>Akka's modules add these when they are first used.</summary>
+    /// <summary>
+    /// Dispatchers that Akka's modules add to the configuration on first use, and that must therefore be overridden in advance.
+    /// </summary>
     private static readonly string[] s_laterDispatchers =
     [
         $"{Dispatchers}-plugin-dispatcher", $"{Dispatchers}-replay-dispatcher", $"{Dispatchers}-stream-dispatcher",
         "akka.actor.default-blocking-io-dispatcher", "akka.actor.default-fork-join-dispatcher", "akka.actor.task-dispatcher",
     ];
 
-    /// <summary>The stages of Akka.Streams that read the system's clock, with their operators and what can replace them.</summary>
+    /// <summary>
+    /// The Akka.Streams stages that read the system clock, each with the name of its operator and a suggested replacement.
+    /// </summary>
     private static readonly Dictionary<string, (string Operator, string Instead)> s_realTimeStages = new()
     {
         ["Throttle"] = ("Throttle", "Zip with Source.Tick"),
@@ -36,7 +44,7 @@ internal sealed class UserActors(UserProcess process)
     private readonly HashSet<IRunnable> _streams = [];
     private UserSite? _lastStart;
 
-    /// <summary>Returns why the simulator cannot run a provider of actors, or null.</summary>
+    /// <summary>Returns the reason why the simulator cannot run this actor ref provider, or null if it can.</summary>
     public static string? FindRefusal(string? provider)
     {
         var module = provider?.Contains("cluster", StringComparison.OrdinalIgnoreCase) == true ? "Akka.Cluster"
@@ -65,7 +73,8 @@ internal sealed class UserActors(UserProcess process)
         return Adopt(() => ActorSystem.Create(process.Name, ActorSystemSetup.Create([.. setups, settings])));
     }
 
-    /// <param name="create">Creates a system whose settings have the overrides.</param>
+    /// <summary>Creates an actor system inside the simulated process, and subscribes to its log and its unhandled messages.</summary>
+    /// <param name="create">Creates a system whose settings include <see cref="CreateOverrides"/>.</param>
     public ActorSystem Adopt(Func<ActorSystem> create)
     {
         var simulation = process.Host.Cluster.Simulation;
@@ -78,7 +87,10 @@ internal sealed class UserActors(UserProcess process)
         return system;
     }
 
-    /// <summary>The code that runs a stream wakes the materializer's supervisor, which then starts the stream's actor.</summary>
+    /// <summary>
+    /// Checks a mailbox that is being scheduled for stream stages that read the real clock. A stream's actor is started by the
+    /// materializer's supervisor, so the user's source line is captured earlier, when that supervisor is scheduled.
+    /// </summary>
     public void Inspect(IRunnable mailbox)
     {
         if (AkkaInternals.SupervisesStreams(mailbox) && UserSite.Here() is { HasUserCode: true } here) _lastStart = here;
@@ -90,7 +102,10 @@ internal sealed class UserActors(UserProcess process)
         }
     }
 
-    /// <summary>Every failure of an actor reaches its parent as a system message, even if the supervisor strategy logs nothing.</summary>
+    /// <summary>
+    /// Reports the failures of child actors that are queued in a mailbox. Every failure reaches the parent as a system message, even if the
+    /// supervisor strategy logs nothing.
+    /// </summary>
     public void ReportFailedChildren(IRunnable mailbox)
     {
         if (!process.Host.IsStrict) return;
@@ -117,7 +132,7 @@ internal sealed class UserActors(UserProcess process)
             process.OnSupervised(error, isOfUser: error is ActorInitializationException);
     }
 
-    /// <summary>Finds a failed task that was piped to an actor which does not handle failures.</summary>
+    /// <summary>Reports the exception of a failed task that was piped to an actor which does not handle <c>Status.Failure</c>.</summary>
     private sealed class UnhandledFailures(UserProcess process, ActorSystem system) : MinimalActorRef
     {
         public override ActorPath Path { get; } = new RootActorPath(new Address("akka", system.Name)) / "unhandled";

@@ -4,7 +4,11 @@ using ActorQuorum.TestKit.Runtime;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>A process's clock for users' code. Its timers keep their caller's context, and an async callback can fail the test.</summary>
+/// <summary>
+/// The virtual <see cref="TimeProvider"/> that a user's code gets in a simulated process. Like real timers, its timers flow the creator's
+/// <see cref="ExecutionContext"/>. Callbacks run in the process's synchronization context, so that an exception from an async callback
+/// fails the test.
+/// </summary>
 internal sealed class UserClock(UserProcess process) : TimeProvider
 {
     private readonly TimeProvider _clock = process.Process.Clock;
@@ -32,8 +36,9 @@ internal sealed class UserClock(UserProcess process) : TimeProvider
     }
 
     /// <summary>
-    /// The timer behind a <see cref="PeriodicTimer"/>, whose finalizer disposes this timer and then completes the pending wait. That would
-    /// resume a killed program on the finalizer's thread, so the wait is marked as already completed.
+    /// The timer behind a <see cref="PeriodicTimer"/>. The finalizer of that class disposes this timer and then completes the pending wait,
+    /// which would resume a killed program on the finalizer thread. To prevent that, <see cref="Dispose"/> marks the wait as already
+    /// signalled.
     /// </summary>
     private sealed class PeriodicTicks(UserProcess process, ITimer inner, object state) : ITimer
     {

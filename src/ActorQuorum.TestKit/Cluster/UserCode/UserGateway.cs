@@ -3,7 +3,10 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>Records a program's calls. It rejects a call from outside, which a test would await forever.</summary>
+/// <summary>
+/// Decorates the client of a simulated program (application process) to record its reads, writes and watches. It rejects calls from outside
+/// that program, because nothing would advance the simulation and the test would await the result forever.
+/// </summary>
 internal sealed class UserGateway(IStoreGateway inner, UserProcess owner) : GatewayDecorator(inner)
 {
     public override Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)

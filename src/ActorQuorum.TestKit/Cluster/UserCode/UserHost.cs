@@ -12,7 +12,11 @@ using Akka.Event;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>The services that all programs of a user share. It decides which of their slips fail the run.</summary>
+/// <summary>
+/// The state that all of a user's simulated programs (application processes) share in one cluster. It wraps the simulation's run loop with
+/// the checks for nondeterminism, and decides whether suspicious behaviour, such as a real timer or a swallowed exception, fails the test
+/// or is only a warning.
+/// </summary>
 internal sealed class UserHost
 {
     private const int MaxWarnings = 20;
@@ -36,10 +40,10 @@ internal sealed class UserHost
 
     public SimulationThread Thread { get; }
 
-    /// <summary>A stream of its own, so that the programs do not affect the choices of other clients.</summary>
+    /// <summary>A separate random stream, so that the programs do not change the random choices of other clients.</summary>
     public SplitMix64 Random { get; }
 
-    /// <summary>Orders ready tasks, and serves Akka's random choices.</summary>
+    /// <summary>Chooses the order of ready tasks, and replaces Akka's own random number generator.</summary>
     public Random TaskOrder { get; }
 
     public SeededRandoms Randoms { get; }
@@ -53,22 +57,22 @@ internal sealed class UserHost
     /// <summary>Objects to dispose after the test. They would otherwise keep the cluster in memory.</summary>
     public List<IDisposable> Resources { get; } = [];
 
-    /// <summary>Whether a slip fails the run even if its harm is not certain.</summary>
+    /// <summary>Whether suspicious behaviour fails the run, as in a fault search, instead of causing a warning.</summary>
     public bool IsStrict { get; set; }
 
-    /// <summary>Selects the exceptions that a supervisor may handle.</summary>
+    /// <summary>Selects the exceptions that the test allows a supervisor or a logger to swallow.</summary>
     public Func<Exception, bool>? Tolerates { get; set; }
 
-    /// <summary>The search that follows the programs, or null in a scripted test.</summary>
+    /// <summary>The fault search (randomized test) that observes the programs' calls, or null in a scripted test.</summary>
     public IProgramObserver? Observer { get; set; }
 
-    /// <summary>The search's monitor of static fields, or null in a scripted test.</summary>
+    /// <summary>The fault search's monitor of static fields, or null in a scripted test.</summary>
     public StaticStateMonitor? Statics { get; set; }
 
     /// <summary>The longest request timeout among the clients that the programs have configured.</summary>
     public TimeSpan RequestTimeout { get; set; }
 
-    /// <summary>Whether an exception, or its cause, comes from an outage, which correct code also meets.</summary>
+    /// <summary>Whether an exception, or its cause, results from a cluster outage, which correct code can encounter too.</summary>
     public static bool IsOutage(Exception error) => error switch
     {
         QuorumException known => known.IsTemporary || known.Error == QuorumError.OutcomeUnknown,
@@ -101,7 +105,10 @@ internal sealed class UserHost
         }
     }
 
-    /// <summary>Keeps work for the next run, if it comes from the test. An async test continues on any thread.</summary>
+    /// <summary>
+    /// If the caller is the test itself and the simulation is not running, queues the work for the next run and returns true. This is
+    /// needed because an async test can continue on any thread.
+    /// </summary>
     public bool TryTakeFromTest(Action work)
     {
         if (_isRunning || Thread.IsInProgram) return false;
@@ -109,7 +116,9 @@ internal sealed class UserHost
         return true;
     }
 
-    /// <summary>Reports a slip that may be harmless. It fails a search, and is a warning elsewhere.</summary>
+    /// <summary>
+    /// Reports suspicious behaviour that may be harmless. It fails the run if <see cref="IsStrict"/> is set, and is otherwise a warning.
+    /// </summary>
     public void Suspect(string slip, Exception? cause = null)
     {
         if (IsStrict)
@@ -123,10 +132,13 @@ internal sealed class UserHost
         }
     }
 
-    /// <summary>Reports an exception that has not ended its process, so that a failed assertion in that code would go unnoticed.</summary>
+    /// <summary>
+    /// Reports an exception that a supervisor or a logger has swallowed, because a failed assertion in such code would otherwise go
+    /// unnoticed.
+    /// </summary>
     /// <param name="error">The exception.</param>
-    /// <param name="source">The program or the processor that has thrown it.</param>
-    /// <param name="isOfUser">Whether it counts even without a line of the user, as when a service cannot be constructed.</param>
+    /// <param name="source">The program or the processor (command handler) that threw it.</param>
+    /// <param name="isOfUser">Whether to report it even if its stack has no user code, as when a service cannot be constructed.</param>
     public void OnSupervised(Exception error, string source, bool isOfUser)
     {
         if (LostExceptions.IsAllowed(error, Tolerates)) return;
@@ -140,7 +152,7 @@ internal sealed class UserHost
             root);
     }
 
-    /// <summary>Notes an exception that the application has caught and logged as an error, as a loop does in order to go on.</summary>
+    /// <summary>Records an exception that the application has caught and logged as an error, as a retry loop does.</summary>
     public void OnLoggedError(Exception error)
     {
         if (Observer is null || LostExceptions.IsAllowed(error, Tolerates)) return;

@@ -7,10 +7,13 @@ using Akka.Dispatch;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>Runs a user's tasks, timers and actors in the simulation, from one start of a program to its end.</summary>
+/// <summary>
+/// One lifetime of a <see cref="SimulatedProgram"/>, from a start until it crashes or exits. It runs the user's tasks, timers and actors
+/// deterministically on the simulation's thread.
+/// </summary>
 /// <remarks>
-/// Actors and our libraries run without a synchronization context, because <c>ReceiveAsync</c> must continue in its actor. The user's main
-/// code and timers have one.
+/// The user's main function and timer callbacks run with a synchronization context. Actors and ActorQuorum's libraries run without one,
+/// because <c>ReceiveAsync</c> must continue in its actor.
 /// </remarks>
 internal sealed class UserProcess
 {
@@ -49,7 +52,9 @@ internal sealed class UserProcess
     /// <summary>Whether the main function has returned.</summary>
     public bool IsCompleted { get; set; }
 
-    /// <summary>Whether the process works beyond its main function, as a host or an actor system does.</summary>
+    /// <summary>
+    /// Whether the process keeps working after its main function has returned, as a generic host or an actor system does.
+    /// </summary>
     public bool IsService { get; set; }
 
     /// <summary>Whether the process is building or starting a host.</summary>
@@ -58,7 +63,7 @@ internal sealed class UserProcess
     /// <summary>The implicit sender while the test runs its own code in this process, such as Akka.TestKit's TestActor.</summary>
     public ActorCell? TestActor { get; set; }
 
-    /// <summary>Begins a graceful stop, or is null if the program has no host.</summary>
+    /// <summary>The action that begins a graceful shutdown, or null if the program has no generic host.</summary>
     public Action? RequestStop { get; set; }
 
     private Simulation Simulation => Host.Cluster.Simulation;
@@ -112,7 +117,10 @@ internal sealed class UserProcess
         Story.OnEnded();
     }
 
-    /// <summary>Handles an exception that would end a real process.</summary>
+    /// <summary>
+    /// Handles an unhandled exception, which would terminate a real process. It fails the test, unless a cluster outage caused it and the
+    /// fault search restarts the program.
+    /// </summary>
     public void Fail(Exception error)
     {
         if (Process.IsStopped) return;

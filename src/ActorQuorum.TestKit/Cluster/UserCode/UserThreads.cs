@@ -8,12 +8,24 @@ using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.TestKit.Cluster.UserCode;
 
-/// <summary>Stands in for the threads of one program: it runs each step, and the work that the step gives to the pool.</summary>
+/// <summary>
+/// Replaces the thread pool for one simulated program (application process), so that <c>Task.Run</c> and similar calls are deterministic.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>While a step of the program runs, <see cref="PoolCapture"/> intercepts the work that it queues to the thread pool.</item>
+/// <item>After the step, that work runs one item at a time, in an order that the seed determines. Work that has already reached a real pool
+/// thread (a <i>guest</i>) runs there while the simulation's thread waits.</item>
+/// <item>Real timers, new threads, blocking waits and sockets (<i>escapes</i>) are reported to the test.</item>
+/// </list>
+/// </remarks>
 internal sealed class UserThreads(UserProcess owner) : IThreadObserver
 {
     private const int MaxTasksInStep = 1_000_000;
 
-    /// <summary>Reading a stack is slow, so a run that only warns stops looking after this many escapes.</summary>
+    /// <summary>
+    /// Capturing a stack trace is slow, so a run in which escapes are only warnings stops inspecting them after this many.
+    /// </summary>
     private const int MaxInspections = 200;
 
     private static readonly TimeSpan s_maxBlock = TimeSpan.FromMinutes(10);
@@ -23,7 +35,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
 
     public StrongBox<bool> HasCrashed { get; } = new();
 
-    /// <summary>Where the program waits for a stream to start, or null.</summary>
+    /// <summary>The code location at which the program is blocked while an Akka stream starts, or null.</summary>
     public UserSite? BlockedAt { get; private set; }
 
     private UserProcess Owner => owner;
@@ -37,7 +49,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         Run(step);
         for (var count = 0; count < MaxTasksInStep; count++)
         {
-            // A guest cannot be dropped, because it has a thread of the pool.
+            // A crashed process drops its queued work. Guests must still run, because each occupies a real pool thread.
             if (owner.Process.IsStopped) _pool.Ready.Clear();
             var choices = _pool.Ready.Count + Math.Min(_pool.Guests.Count, 1);
             if (choices == 0) return;
@@ -49,7 +61,9 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         owner.Fail(new InvalidOperationException("its tasks never let virtual time advance: add a delay to any loop that polls"));
     }
 
-    /// <summary>Runs the rest of the simulation until a task has ended, and the program is awake.</summary>
+    /// <summary>
+    /// Simulates a blocking wait: runs the rest of the simulation until the task has completed and the program is not paused.
+    /// </summary>
     public void Block(Task task)
     {
         var process = owner.Process;
@@ -99,7 +113,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         if (work.GetType().DeclaringType == typeof(SafeFileHandle))
             Host.Suspect($"{owner.Name} uses a file. Real I/O cannot be replayed: replace it with an in-memory fake.");
 
-        // In a search, actors and answers can overtake a task too.
+        // In a fault search, half of the tasks are postponed to a later step, so that actor messages and responses can overtake them.
         if (Host.IsStrict && BlockedAt is null && Host.TaskOrder.Next(2) == 0) owner.RunLater(() => _pool.Execute(work));
         else Run(() => _pool.Execute(work));
     }
@@ -116,7 +130,10 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         if (error is not null) owner.Fail(error);
     }
 
-    /// <summary>Runs the simulation within a step. A new thread does that, because this one has the step's contexts and locks.</summary>
+    /// <summary>
+    /// Runs the simulation from within a step that is blocked. It uses a new thread, because the current thread holds the step's contexts
+    /// and locks.
+    /// </summary>
     private bool RunOthers(Func<bool> isReached, TimeSpan within)
     {
         var result = false;
@@ -148,7 +165,10 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         }
     }
 
-    /// <summary>Makes the current thread a part of the program.</summary>
+    /// <summary>
+    /// Installs the program's thread-local state (pool capture, random generators and ambient context) on the current thread until it is
+    /// disposed.
+    /// </summary>
     private sealed class Scope : IDisposable
     {
         private readonly UserThreads _threads;
@@ -158,7 +178,10 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         private readonly Random _random = AkkaInternals.Random.Value!;
         private readonly (object?, Random?) _randoms;
 
-        /// <summary>Akka.TestKit makes its TestActor current on the test's thread, where it would become a program's sender.</summary>
+        /// <summary>
+        /// Akka.TestKit makes its TestActor the current actor on the test's thread. It is saved and replaced, so that it does not become
+        /// the implicit sender of a program's messages.
+        /// </summary>
         private readonly ActorCell? _actor = InternalCurrentActorCellKeeper.Current;
 
         public Scope(UserThreads threads)

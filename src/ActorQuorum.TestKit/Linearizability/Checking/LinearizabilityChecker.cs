@@ -3,19 +3,22 @@ using ActorQuorum.TestKit.Linearizability.Searching;
 
 namespace ActorQuorum.TestKit.Linearizability;
 
-/// <summary>Checks whether a concurrent history is linearizable (Herlihy and Wing 1990).</summary>
+/// <summary>
+/// Checks whether a concurrent history is linearizable (Herlihy and Wing 1990), like Jepsen's Knossos or Porcupine. The simulator checks
+/// every run with it, and tests can pass it their own histories and models.
+/// </summary>
 public static class LinearizabilityChecker
 {
     /// <summary>The default step limit. A search of this size takes a few seconds and at most a few hundred megabytes.</summary>
     public const long DefaultMaxSteps = 10_000_000;
 
     /// <summary>
-    /// Checks a history, one key at a time. The history must contain every operation that returned, and every unanswered
-    /// operation that may have taken effect. It must omit failed operations that definitely had no effect.
+    /// Checks a history, one key at a time. The history must contain every operation that returned, and every operation without a response
+    /// that may have taken effect. It must omit failed operations that definitely had no effect.
     /// </summary>
     /// <typeparam name="TState">The type of states.</typeparam>
     /// <typeparam name="TInput">The type of requests.</typeparam>
-    /// <typeparam name="TOutput">The type of answers.</typeparam>
+    /// <typeparam name="TOutput">The type of responses.</typeparam>
     /// <param name="model">The sequential specification.</param>
     /// <param name="history">The operations of the clients, in any order.</param>
     /// <param name="maxSteps">The maximum number of model steps in each search.</param>

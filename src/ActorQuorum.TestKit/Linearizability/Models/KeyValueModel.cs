@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Linearizability.Models;
 
-/// <summary>A key-value store with strings: get, put, append, delete and compare-and-set. Each key is checked separately.</summary>
+/// <summary>
+/// The sequential specification of a key-value store with strings, for the <see cref="LinearizabilityChecker"/>: get, put, append, delete
+/// and compare-and-set. Each key is checked separately.
+/// </summary>
 /// <param name="initial">The initial value of every key; null if the keys do not exist.</param>
 public sealed class KeyValueModel(string? initial = null) : Model<string?, KeyValueInput, KeyValueOutput>
 {
@@ -108,18 +111,18 @@ public readonly record struct KeyValueInput(KeyValueOperation Kind, string Key, 
         new(KeyValueOperation.CompareAndSet, key, value, expected);
 }
 
-/// <summary>An answer from a key-value store.</summary>
+/// <summary>A response from a key-value store.</summary>
 /// <param name="Succeeded">False for a delete of a missing key, and for a compare-and-set whose comparison failed.</param>
 /// <param name="Value">The value that a get returned; null if the key does not exist.</param>
 public readonly record struct KeyValueOutput(bool Succeeded, string? Value = null)
 {
-    /// <summary>The answer to a successful put, append, delete or compare-and-set.</summary>
+    /// <summary>The response to a successful put, append, delete or compare-and-set.</summary>
     public static KeyValueOutput Done => new(true);
 
-    /// <summary>The answer to a delete of a missing key, or to a compare-and-set whose comparison failed.</summary>
+    /// <summary>The response to a delete of a missing key, or to a compare-and-set whose comparison failed.</summary>
     public static KeyValueOutput Unchanged => new(false);
 
-    /// <summary>Creates the answer to a get.</summary>
+    /// <summary>Creates the response to a get.</summary>
     /// <param name="value">The value; null if the key does not exist.</param>
     public static KeyValueOutput Got(string? value) => new(true, value);
 }

@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Linearizability.Models;
 
-/// <summary>A register with read, write and compare-and-set. Its initial value is null.</summary>
+/// <summary>
+/// The sequential specification of a register with read, write and compare-and-set, for the <see cref="LinearizabilityChecker"/>. The
+/// initial value is null.
+/// </summary>
 public sealed class RegisterModel : Model<long?, RegisterInput, RegisterOutput>
 {
     /// <inheritdoc/>
@@ -77,18 +80,18 @@ public readonly record struct RegisterInput(RegisterOperation Kind, long? Value 
     public static RegisterInput CompareAndSet(long? expected, long? value) => new(RegisterOperation.CompareAndSet, value, expected);
 }
 
-/// <summary>An answer from a register.</summary>
+/// <summary>A response from a register.</summary>
 /// <param name="Succeeded">False only for a compare-and-set whose comparison failed.</param>
 /// <param name="Value">The value that was read.</param>
 public readonly record struct RegisterOutput(bool Succeeded, long? Value = null)
 {
-    /// <summary>The answer to a successful write or compare-and-set.</summary>
+    /// <summary>The response to a successful write or compare-and-set.</summary>
     public static RegisterOutput Done => new(true);
 
-    /// <summary>The answer to a compare-and-set whose comparison failed.</summary>
+    /// <summary>The response to a compare-and-set whose comparison failed.</summary>
     public static RegisterOutput Unchanged => new(false);
 
-    /// <summary>Creates the answer to a read.</summary>
+    /// <summary>Creates the response to a read.</summary>
     /// <param name="value">The value.</param>
     public static RegisterOutput Read(long? value) => new(true, value);
 }

@@ -2,7 +2,10 @@ using ActorQuorum.TestKit.Linearizability.Searching;
 
 namespace ActorQuorum.TestKit.Linearizability.Reporting;
 
-/// <summary>Converts the result of a search into a readable counterexample, with consecutive event numbers.</summary>
+/// <summary>
+/// Converts a failed linearizability search into the public <see cref="Counterexample"/>. It describes the operations and states with the
+/// model, and renumbers the events of the failing prefix consecutively.
+/// </summary>
 internal static class CounterexampleWriter
 {
     public static Counterexample Write<TState, TInput, TOutput>(

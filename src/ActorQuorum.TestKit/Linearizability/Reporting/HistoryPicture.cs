@@ -5,7 +5,8 @@ using System.Text;
 namespace ActorQuorum.TestKit.Linearizability.Reporting;
 
 /// <summary>
-/// Draws each operation as a bar, and each partial linearization as a line through the bars. The page shows one line at a time.
+/// Draws the SVG diagram of a non-linearizable history for the HTML report: each operation as a bar, and each partial linearization as a
+/// line through the bars. The page shows one line at a time.
 /// </summary>
 internal static class HistoryPicture
 {

@@ -4,8 +4,8 @@ using static ActorQuorum.TestKit.Linearizability.Reporting.HistoryPicture;
 namespace ActorQuorum.TestKit.Linearizability.Reporting;
 
 /// <summary>
-/// Writes a result as one HTML page without scripts or external files. Radio buttons and CSS select which partial linearization is
-/// shown.
+/// Renders the result of a linearizability check as one HTML page without scripts or external files. Radio buttons and CSS select which
+/// partial linearization is shown.
 /// </summary>
 internal static class HtmlReport
 {
@@ -46,7 +46,7 @@ internal static class HtmlReport
         return page.Append("</body></html>\n").ToString();
     }
 
-    /// <summary>Begins a page with the styles of the picture.</summary>
+    /// <summary>Starts an HTML page that includes the styles of the diagram.</summary>
     public static StringBuilder Begin(string title, string moreStyle) => new(
         $"<!DOCTYPE html>\n<html lang='en'><head><meta charset='utf-8'/><title>{Escape(title)}</title>\n"
         + $"<style>\n{Style}{moreStyle}</style></head><body>\n");

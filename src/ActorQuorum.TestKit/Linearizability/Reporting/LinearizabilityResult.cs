@@ -3,7 +3,9 @@ using ActorQuorum.TestKit.Linearizability.Reporting;
 
 namespace ActorQuorum.TestKit.Linearizability;
 
-/// <summary>The result of a check. <see cref="ToString"/> returns it as text, and <see cref="ToHtml"/> as a diagram.</summary>
+/// <summary>
+/// The result of a linearizability check. <see cref="ToString"/> returns it as text, and <see cref="ToHtml"/> as a diagram.
+/// </summary>
 public sealed class LinearizabilityResult
 {
     private readonly string? _giveUpMessage;

@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Linearizability.Reporting;
 
-/// <summary>Lays out the diagram with one row per client, and events evenly spaced from left to right.</summary>
+/// <summary>
+/// Computes the coordinates for the diagram of a history that <see cref="HistoryPicture"/> draws: one row per client, with the calls and
+/// returns evenly spaced from left to right.
+/// </summary>
 internal sealed class PictureLayout
 {
     public const int EventWidth = 64;
@@ -36,7 +39,7 @@ internal sealed class PictureLayout
     public int GetRow(ShownOperation operation) => _rows[operation.Number];
 
     /// <summary>
-    /// Returns the position where a bar ends. The bar of an unanswered operation ends just before the client's next call.
+    /// Returns the position where a bar ends. The bar of an operation without a response ends just before the client's next call.
     /// </summary>
     public double GetEnd(ShownOperation operation) => operation.ReturnEvent ?? _ends[operation.Number] - 0.15;
 

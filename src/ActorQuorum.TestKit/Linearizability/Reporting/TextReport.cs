@@ -3,7 +3,10 @@ using System.Text;
 
 namespace ActorQuorum.TestKit.Linearizability.Reporting;
 
-/// <summary>Formats a counterexample as plain text: its last operations, followed by the partial linearizations.</summary>
+/// <summary>
+/// Formats the counterexample of a linearizability check as plain text: its last operations, followed by the partial linearizations that
+/// got furthest.
+/// </summary>
 internal static class TextReport
 {
     private const int MaxOperations = 60;

@@ -1,11 +1,13 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// The configurations that the search has visited (Lowe 2017). Here, a configuration is the set of operations linearized so far and
-/// the resulting state. The order of those operations does not affect the rest of the search. Configuration A covers B if B differs
-/// only by additional operations with an unknown outcome. The data is kept in a few growing arrays to avoid an allocation per
-/// configuration.
+/// The memoization table of the linearizability search (Lowe 2017). It stores the visited <i>configurations</i>: the set of operations
+/// linearized so far, and the resulting model state. The order of those operations does not affect the rest of the search.
 /// </summary>
+/// <remarks>
+/// Configuration A covers B if B differs only by additional operations with an unknown outcome. This is a hand-written hash table over a
+/// few growing arrays, which avoids an allocation per configuration.
+/// </remarks>
 internal sealed class ConfigurationCache<TState>(IEqualityComparer<TState> states)
 {
     private int[] _buckets = new int[64];

@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
-/// <summary>Collects the partial linearizations that got furthest in a failed search, so that the report can show them.</summary>
+/// <summary>
+/// Collects the partial linearizations that got furthest in a failed linearizability search, so that the report can show them. Progress is
+/// measured by the <i>rank</i> (position in time order) of the return event at which the search got stuck.
+/// </summary>
 internal sealed class DeadEnds<TState>(IEqualityComparer<TState> states)
 {
     public const int MaxOrders = 8;

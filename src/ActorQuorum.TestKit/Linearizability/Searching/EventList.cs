@@ -1,8 +1,8 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// The calls and returns of the operations that have not been linearized yet, in time order. This is Wing and Gong's doubly linked
-/// list, which removes and restores an operation in constant time. <see cref="End"/> is the sentinel at both ends.
+/// The calls and returns that the linearizability search has not placed yet, in time order. This is Wing and Gong's doubly linked list,
+/// stored in arrays, which removes and restores an operation in constant time. <see cref="End"/> is the sentinel at both ends.
 /// </summary>
 internal sealed class EventList
 {

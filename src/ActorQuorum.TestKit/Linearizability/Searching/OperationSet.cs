@@ -3,10 +3,14 @@ using System.Numerics;
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// A bit set of the operations linearized so far. Completed operations are added roughly in time order, so the leading words are
-/// all ones and the trailing words are all zeros. Only the <see cref="Window"/> between them needs to be compared. The hash is
-/// updated incrementally (Zobrist hashing).
+/// A bit set of the operations that the linearizability search has placed so far, with separate bits for completed operations and for those
+/// with an unknown outcome.
 /// </summary>
+/// <remarks>
+/// Completed operations are added roughly in time order, so the leading words are all ones and the trailing words are all zeros, and only
+/// the <see cref="Window"/> between them needs to be compared. The hash covers the completed operations and is updated incrementally
+/// (Zobrist hashing).
+/// </remarks>
 internal sealed class OperationSet(int completed, int lost)
 {
     private readonly ulong[] _completed = new ulong[(completed + 63) / 64];

@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
-/// <summary>An operation with the ranks of its call and return. An event's rank is its position in the history, sorted by time.</summary>
+/// <summary>
+/// An operation as the linearizability search sees it, with the ranks of its call and return. An event's <i>rank</i> is its position in the
+/// history, sorted by time.
+/// </summary>
 internal readonly record struct PlacedOperation<TInput, TOutput>(Operation<TInput, TOutput> Operation, int Call, int Return)
 {
     /// <summary>The rank of a missing return, which sorts after all events.</summary>

@@ -1,11 +1,20 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// Searches for a linearization by placing operations in sequence, one at a time. The search tries every possible next operation,
-/// depth first (Wing and Gong 1993), and never visits a configuration twice (Lowe 2017). An operation can be next if no other
-/// unplaced operation returned before its call. Operations with an unknown outcome are tried last, and need not be placed.
-/// docs/internals/simulator.md proves that the pruning is sound.
+/// The core of the linearizability checker: a depth-first backtracking search for a legal sequential order of a history (Wing and Gong
+/// 1993, with the memoization of Lowe 2017).
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>An operation can be placed next if no other unplaced operation returned before its call, and the model accepts its result.</item>
+/// <item>Read-only operations are placed as soon as they are legal. Operations with an unknown outcome are tried last, and need not be
+/// placed at all.</item>
+/// <item>The search backtracks when nothing can be placed, or when it has already visited the same configuration (set of placed operations
+/// and model state).</item>
+/// <item>The history is linearizable once every completed operation is placed.</item>
+/// </list>
+/// docs/internals/simulator.md proves that the pruning is sound.
+/// </remarks>
 internal sealed class Search<TState, TInput, TOutput>
     where TInput : notnull
 {

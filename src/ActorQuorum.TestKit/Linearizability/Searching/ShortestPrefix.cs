@@ -1,8 +1,8 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
 /// <summary>
-/// The shortest prefix of a history that cannot be linearized, and the result of searching that prefix. <c>LastReturn</c> is the
-/// rank of the prefix's last event. <c>IsShortest</c> is false if the search of a shorter prefix hit the step limit.
+/// The shortest prefix of a history that cannot be linearized, and the result of searching that prefix. <c>LastReturn</c> is the rank
+/// (position in time order) of the prefix's last event. <c>IsShortest</c> is false if the search of a shorter prefix hit the step limit.
 /// </summary>
 internal sealed record ShortestPrefix<TState, TInput, TOutput>(
     Timeline<TInput, TOutput> Timeline, SearchResult<TState, TInput, TOutput> Result, int LastReturn, bool IsShortest)

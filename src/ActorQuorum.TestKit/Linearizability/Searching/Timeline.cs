@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Linearizability.Searching;
 
-/// <summary>The operations of a history or a part of it, in the order of calls.</summary>
+/// <summary>
+/// A history, or a part of one, prepared for the linearizability search: its operations in call order, with each timestamp replaced by its
+/// <i>rank</i> (its position among all calls and returns).
+/// </summary>
 internal sealed class Timeline<TInput, TOutput>(IReadOnlyList<PlacedOperation<TInput, TOutput>> operations)
 {
     public IReadOnlyList<PlacedOperation<TInput, TOutput>> Operations => operations;

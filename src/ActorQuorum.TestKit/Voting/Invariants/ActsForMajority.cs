@@ -3,9 +3,9 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// When a node starts acting as master, it has stored its epoch on disk, and so has a majority of its member list (roster).
-/// Unreachable members count toward the total. Members that left gracefully or joined a separately founded group (another
-/// formation) do not.
+/// Invariant of the simulated broadcast election: when a node starts acting as master, it has stored its epoch (the counterpart of a Raft
+/// term) on disk, and so has a majority of its roster (member list). Unreachable members count toward the total. Members that left
+/// gracefully or joined another <i>formation</i> (an independently bootstrapped group) do not.
 /// </summary>
 internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
 {

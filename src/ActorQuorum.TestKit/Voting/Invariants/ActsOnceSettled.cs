@@ -3,7 +3,10 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
-/// <summary>The first master of a newly formed group does not start acting until its discovery window has elapsed.</summary>
+/// <summary>
+/// Invariant of the simulated broadcast election: the first master of a newly bootstrapped group (a <i>formation</i>) does not start acting
+/// until its discovery window, in which it listens for existing nodes, has elapsed.
+/// </summary>
 internal sealed class ActsOnceSettled : VotingInvariant
 {
     private readonly SortedSet<FormationId> _known = [];

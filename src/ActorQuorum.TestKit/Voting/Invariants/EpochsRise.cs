@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
-/// <summary>A machine's epoch never decreases, even if its node restarts or joins another group.</summary>
+/// <summary>
+/// Invariant of the simulated broadcast election: a machine's epoch (the counterpart of a Raft term) never decreases, even if its node
+/// restarts or joins another group.
+/// </summary>
 internal sealed class EpochsRise : VotingInvariant
 {
     private readonly SortedDictionary<int, long> _stored = [];

@@ -3,8 +3,8 @@ using ActorQuorum.Core.Voting;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// A node that sees at least as many lost members as live members must stop soon. If it is configured to wait instead,
-/// it must not act as master.
+/// Invariant of the simulated broadcast election: a node that sees at least as many unreachable members as live ones must stop soon. If it
+/// is configured to wait instead, it must not act as master.
 /// </summary>
 internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvariant
 {
@@ -15,7 +15,7 @@ internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvaria
     /// responded.
     /// </summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3);
-    private readonly SortedDictionary<int, (MemberId Start, TimeSpan LookedAt, TimeSpan Since)> _seen = [];
+    private readonly SortedDictionary<int, (MemberId Member, TimeSpan CheckedAt, TimeSpan Since)> _seen = [];
 
     public override void Stepped(SimulatedVoter voter, VoterView before, VoterView now)
     {

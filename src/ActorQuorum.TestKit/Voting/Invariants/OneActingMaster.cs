@@ -3,8 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// Two nodes with the same <see cref="FormationId"/> never act as master at the same time, even if their clocks drift and their
-/// member lists differ.
+/// Invariant of the simulated broadcast election: two nodes of the same <i>formation</i> (an independently bootstrapped group) never act as
+/// master at the same time, even if their clocks drift and their member lists differ.
 /// </summary>
 internal sealed class OneActingMaster : VotingInvariant
 {

@@ -3,8 +3,9 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
 /// <summary>
-/// At most one process acts as master in an epoch. Every new master has a higher epoch than all earlier masters with the same
-/// <see cref="FormationId"/>, so epochs can be used as fencing tokens.
+/// Invariant of the simulated broadcast election: at most one process acts as master in an epoch (the counterpart of a Raft term). Every
+/// new master has a higher epoch than all earlier masters of the same <i>formation</i> (an independently bootstrapped group), so epochs can
+/// be used as fencing tokens.
 /// </summary>
 internal sealed class OneMasterPerEpoch : VotingInvariant
 {

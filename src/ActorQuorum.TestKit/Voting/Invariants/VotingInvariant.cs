@@ -1,6 +1,9 @@
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
-/// <summary>A condition that must be true at every step of a simulated constant election.</summary>
+/// <summary>
+/// The base class of the safety properties that must hold at every step of a simulated broadcast election. <see cref="VotingInvariantSet"/>
+/// calls them.
+/// </summary>
 internal abstract class VotingInvariant
 {
     /// <summary>

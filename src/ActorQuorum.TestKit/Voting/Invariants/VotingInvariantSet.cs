@@ -4,7 +4,9 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Voting.Invariants;
 
-/// <summary>All invariants of one simulated constant election. They are called at every step.</summary>
+/// <summary>
+/// Checks all invariants of one simulated broadcast election after each step of a node, and updates the run's coverage counters.
+/// </summary>
 internal sealed class VotingInvariantSet(VotingCluster cluster)
 {
     private readonly NoFailure _failures = new();

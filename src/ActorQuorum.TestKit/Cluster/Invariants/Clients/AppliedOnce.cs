@@ -7,8 +7,9 @@ using ActorQuorum.TestKit.Invariants;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
 
 /// <summary>
-/// Dissertation §6.3: if the log has a numbered write more than once, the later copies change nothing. They return the first result, or
-/// say that it is no longer known.
+/// Simulator invariant for exactly-once writes (Raft dissertation §6.3). A client identifies each write by its session and a sequence
+/// number. If a retry puts the same write into the log again, the duplicate must change nothing, and must return either the original result
+/// or a session-expired error.
 /// </summary>
 internal sealed class AppliedOnce(CommittedIsDurable committed, CoverageCounts coverage) : ClusterInvariant
 {
@@ -16,6 +17,9 @@ internal sealed class AppliedOnce(CommittedIsDurable committed, CoverageCounts c
     private readonly Dictionary<(long Session, long Number), (long Index, CommandResult Result)> _applied = [];
     private int _readCount;
 
+    /// <summary>
+    /// Whether the committed log contains a write with the same session and sequence number as <paramref name="command"/>.
+    /// </summary>
     public bool IsCommitted(ReadOnlyMemory<byte> command)
     {
         for (; _readCount < committed.Entries.Count; _readCount++)

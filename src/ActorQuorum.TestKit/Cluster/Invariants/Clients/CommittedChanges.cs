@@ -15,12 +15,14 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
 internal sealed record CommittedChange(long Revision, string Key, string? Value, string? Previous);
 
 /// <summary>
-/// The changes that watches are expected to deliver. They are computed by comparing a store's contents before and after each
-/// committed entry. This keeps them independent of the revision history that watches read.
+/// The test oracle for watches in a simulation: the list of changes that they must deliver. It replays the committed entries on a separate
+/// store and compares the contents before and after each one, which keeps it independent of the revision history that watches read.
 /// </summary>
 internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce writes, ProcessorSet processors)
 {
-    /// <summary>No watcher sees a longer key, and comparing one after each entry would be slow.</summary>
+    /// <summary>
+    /// Longer keys are skipped, because no simulated watcher covers one and comparing them after each entry would be slow.
+    /// </summary>
     private const int MaxWatchedKeyBytes = 64 << 10;
 
     private static readonly KeyInterval s_all = new(new byte[] { 0 }, new byte[] { 0 });

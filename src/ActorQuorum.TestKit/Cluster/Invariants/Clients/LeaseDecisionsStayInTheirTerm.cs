@@ -6,8 +6,9 @@ using ActorQuorum.TestKit.Invariants;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
 
 /// <summary>
-/// A leader logs an expiry or a remaining time only if the time of its current term justifies it. Time from an earlier term
-/// does not count, because another leader may have renewed the lease since. The rule holds even if no client did.
+/// Simulator invariant: a leader may expire a lease, or checkpoint a shorter remaining TTL, only on the basis of time that has elapsed in
+/// its current term. Time from an earlier term does not count, because another leader may have renewed the lease since. The rule is checked
+/// whether or not such a renewal happened.
 /// </summary>
 internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : ClusterInvariant
 {
@@ -37,7 +38,9 @@ internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : C
         }
     }
 
-    /// <summary>Returns the times that a command leaves to its leases, or null if the command shortens no lease.</summary>
+    /// <summary>
+    /// Returns the remaining TTL that a command assigns to each lease (zero for an expiry), or null if the command does not shorten leases.
+    /// </summary>
     private static IEnumerable<LeaseTime>? ReadTimes(ReadOnlyMemory<byte> payload) =>
         !Command.TryDecode(payload, out var kind, out var request) ? null
         : kind == CommandKind.LeasesExpired && LeaseRequests.TryReadExpired(request, out var ids) ? ids.Select(id => new LeaseTime(id, 0))

@@ -8,8 +8,8 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
 
 /// <summary>
-/// A lease does not expire until its TTL has elapsed since the last successful keep-alive was sent. The check allows for clocks
-/// that run fast by up to <see cref="MaxDriftPerMillion"/>.
+/// Simulator invariant: a lease does not expire until its TTL has elapsed since the last successful keep-alive was sent. The check allows
+/// for clocks that run fast by up to <see cref="MaxDriftPerMillion"/>.
 /// </summary>
 internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulation simulation, CoverageCounts coverage) : ClusterInvariant
 {
@@ -31,7 +31,7 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
         return _lastsUntil[id];
     }
 
-    /// <summary>Notes when a program's request has reached a node, if it is a keep-alive.</summary>
+    /// <summary>Records the time at which an application's keep-alive reached a node. Other requests are ignored.</summary>
     public void RecordArrival(ReadOnlyMemory<byte> query)
     {
         if (Command.TryDecode(query, out var kind, out var request) && kind == CommandKind.LeaseKeepAlive
@@ -39,11 +39,17 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
             _arrivedAt[lease.Id] = simulation.Now;
     }
 
-    /// <summary>Whether the lease could expire within a time, if no further keep-alive arrived. False before the first one.</summary>
+    /// <summary>
+    /// Whether the lease could expire within <paramref name="time"/> if no further keep-alive arrived. Returns false before the first
+    /// keep-alive.
+    /// </summary>
     public bool CanExpireWithin(long id, TimeSpan timeToLive, TimeSpan time) =>
         _arrivedAt.TryGetValue(id, out var arrivedAt) && simulation.Now + time > arrivedAt + timeToLive;
 
-    /// <summary>Checks a revoke that has succeeded against the time when the last successful keep-alive was sent.</summary>
+    /// <summary>
+    /// Checks that no keep-alive succeeded that was sent after the lease's revocation was committed. <paramref name="renewedAt"/> is when
+    /// the last successful keep-alive was sent.
+    /// </summary>
     public void CheckRevoked(long id, TimeSpan renewedAt)
     {
         if (!_revokedAt.TryGetValue(id, out var revokedAt)) return;

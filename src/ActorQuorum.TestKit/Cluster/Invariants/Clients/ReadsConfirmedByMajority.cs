@@ -4,9 +4,9 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
 
 /// <summary>
-/// Raft §8: a leader serves a read only after a majority of the voters has acknowledged a heartbeat sent after the read arrived.
-/// The follower that has forwarded the read in the same term counts too.
-/// Joint consensus requires a majority of both the old and the new voters.
+/// Simulator invariant for ReadIndex (Raft §8): a leader serves a read only after a majority of the voters has acknowledged a heartbeat
+/// that was sent after the read arrived. A follower that forwarded the read in the same term (the <i>witness</i>) counts as having
+/// acknowledged. Joint consensus requires a majority of both the old and the new voters.
 /// </summary>
 internal sealed class ReadsConfirmedByMajority : ClusterInvariant
 {

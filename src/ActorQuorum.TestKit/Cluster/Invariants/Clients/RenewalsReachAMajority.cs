@@ -4,9 +4,14 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
 
 /// <summary>
-/// A later leader restarts each lease's time. That covers an acknowledged renewal only if no such leader existed when it was sent. So one
-/// node must have heard from a majority since. This looks at the network, because a renewal that bypasses the core shows in no other check.
+/// Simulator invariant: a lease keep-alive is acknowledged only after some node has received messages from a majority that were sent after
+/// the keep-alive.
 /// </summary>
+/// <remarks>
+/// A new leader restarts the TTL of every lease, which honours an acknowledged keep-alive only if that leader was elected after the
+/// keep-alive was sent. Contact with a majority proves that no newer leader existed yet. The check observes the network, because a
+/// keep-alive that bypasses the Raft core is invisible to the other invariants.
+/// </remarks>
 internal sealed class RenewalsReachAMajority(IReadOnlyList<SimulatedNode> nodes, Simulation simulation) : ClusterInvariant
 {
     private readonly Dictionary<(MemberId From, MemberId To), TimeSpan> _spokeAt = [];
@@ -16,7 +21,7 @@ internal sealed class RenewalsReachAMajority(IReadOnlyList<SimulatedNode> nodes,
         if (sentAt > _spokeAt.GetValueOrDefault(link)) _spokeAt[link] = sentAt;
     }
 
-    /// <summary>Call this when a renewal is sent to a node. Returns the check for its acknowledgement.</summary>
+    /// <summary>Call this when a keep-alive is sent to a node. Returns the check to run when the keep-alive is acknowledged.</summary>
     public Action Expect(SimulatedNode receiver)
     {
         var sentAt = simulation.Now;

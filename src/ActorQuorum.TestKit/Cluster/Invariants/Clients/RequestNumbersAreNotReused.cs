@@ -3,8 +3,8 @@ using ActorQuorum.Remoting.Messages;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
 
 /// <summary>
-/// A restarted node does not forward a request under a number that its previous process used. Otherwise it could accept a late answer
-/// to the old request.
+/// Simulator invariant: when a restarted node forwards a request to the leader, it does not reuse a request ID of its previous process.
+/// Otherwise it could mistake a late response to the old request for the response to the new one.
 /// </summary>
 internal sealed class RequestNumbersAreNotReused : ClusterInvariant
 {

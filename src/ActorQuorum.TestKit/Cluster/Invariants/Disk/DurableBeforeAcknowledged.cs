@@ -3,7 +3,8 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 
 /// <summary>
-/// A message is sent only after the data that it depends on is durable. This uses the simulator's own record of the disk.
+/// Simulator invariant: a node sends a Raft message only after the term, vote or entries that the message depends on are durable. The check
+/// uses the simulator's own record of the disk.
 /// </summary>
 internal sealed class DurableBeforeAcknowledged : ClusterInvariant
 {

@@ -4,8 +4,8 @@ using ActorQuorum.TestKit.Invariants;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 
 /// <summary>
-/// The last entry that a core considers durable is on its disk. An acknowledgement of the disk therefore has no effect if a snapshot
-/// or another leader has replaced its entries in the meantime.
+/// Simulator invariant: the last entry that a node's Raft core considers durable really is on its disk. This checks that the core ignores a
+/// late write completion whose entries a snapshot or another leader has replaced in the meantime.
 /// </summary>
 internal sealed class DurableIndexIsOnDisk(CoverageCounts coverage) : ClusterInvariant
 {

@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 
-/// <summary>After a crash, everything that was flushed still exists: term, vote, identity and entries.</summary>
+/// <summary>
+/// Simulator invariant: after a crash, a node recovers everything that it had flushed: its term, its vote, its entries, and the
+/// <c>Proven</c> flag, which records that the cluster has registered its data directory.
+/// </summary>
 internal sealed class DurableStateSurvivesCrash : ClusterInvariant
 {
     public override void Recovered(SimulatedNode node, RecordedLog before, DurableState recovered)

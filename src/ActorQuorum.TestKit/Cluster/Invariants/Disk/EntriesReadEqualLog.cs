@@ -5,7 +5,10 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 
-/// <summary>An entry that is read back from the disk, and then applied or sent, is the one that the log now has at its index.</summary>
+/// <summary>
+/// Simulator invariant: a log entry that was evicted from memory and read back from disk, to be applied or replicated, equals the entry
+/// that the log currently has at that index.
+/// </summary>
 internal sealed class EntriesReadEqualLog(CoverageCounts coverage) : ClusterInvariant
 {
     public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)

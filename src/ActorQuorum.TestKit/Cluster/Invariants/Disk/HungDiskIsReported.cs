@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 
-/// <summary>A node whose disk has left a write unanswered for six election timeouts reports trouble. Pauses do not count.</summary>
+/// <summary>
+/// Simulator invariant: a node reports itself as unhealthy once a log write has been pending for six election timeouts. Time during which
+/// the process was paused does not count.
+/// </summary>
 internal sealed class HungDiskIsReported(CoverageCounts coverage) : ClusterInvariant
 {
     private const int MaxTimeouts = 6;

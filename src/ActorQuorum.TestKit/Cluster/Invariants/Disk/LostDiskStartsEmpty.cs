@@ -3,9 +3,9 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 
 /// <summary>
-/// A node whose disk was lost or reset starts like a new node: it has no term, vote or entries. It also has a higher incarnation
-/// (data directory id), so the cluster knows to disregard the node's earlier votes and acknowledgements. Only a wrong clock can make the
-/// incarnation lower.
+/// Simulator invariant: a node whose disk was lost or reset starts like a new node, with no term, vote or entries. It also has a higher
+/// incarnation (data directory ID), so that the cluster knows to disregard the node's earlier votes and acknowledgements. The incarnation
+/// may be lower only if a fault has changed the wall clock.
 /// </summary>
 internal sealed class LostDiskStartsEmpty : ClusterInvariant
 {

@@ -4,7 +4,8 @@ using ActorQuorum.TestKit.Invariants;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 
 /// <summary>
-/// A node finds damaged values only after a fault has damaged its files. Otherwise, healing would hide the loss of values in a crash.
+/// Simulator invariant: a node detects corrupt values only if an injected fault has corrupted its files. Without this check, automatic
+/// repair from other members would hide a bug that loses values in a crash.
 /// </summary>
 internal sealed class OnlyFaultsDamageValues(ValueCounts coverage) : ClusterInvariant
 {

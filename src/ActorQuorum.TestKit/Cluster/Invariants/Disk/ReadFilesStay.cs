@@ -4,8 +4,9 @@ using ActorQuorum.Durability.Values;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 
 /// <summary>
-/// While a transfer or a backup has a snapshot open, the node neither deletes nor changes it, and keeps the value files that it refers
-/// to. A transfer that loses a file would otherwise just begin again, and nothing would show the bug.
+/// Simulator invariant: while a snapshot transfer or a backup has a snapshot open, the node neither deletes nor changes the snapshot, and
+/// keeps the value files that it refers to. This needs its own check, because a transfer that loses a file simply restarts, which would
+/// hide the bug.
 /// </summary>
 internal sealed class ReadFilesStay : ClusterInvariant
 {

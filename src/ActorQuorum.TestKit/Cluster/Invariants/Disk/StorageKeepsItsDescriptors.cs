@@ -2,10 +2,13 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 
-/// <summary>A node's storage keeps no more files open than it has reserved, because clients may have taken all other descriptors.</summary>
+/// <summary>
+/// Simulator invariant: a node's storage never has more files open than its reserved share of file descriptors, because client connections
+/// may use all the others.
+/// </summary>
 internal static class StorageKeepsItsDescriptors
 {
-    /// <summary>The limit of each simulated process.</summary>
+    /// <summary>The file descriptor limit of each simulated process.</summary>
     public const int Limit = 256;
 
     public static void Check(SimulatedNode node)

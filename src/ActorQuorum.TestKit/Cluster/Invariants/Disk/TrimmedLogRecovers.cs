@@ -3,7 +3,10 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 
-/// <summary>Deleting old segments must leave a recoverable log. Random crashes rarely happen at that moment.</summary>
+/// <summary>
+/// Simulator invariant: the write-ahead log is still recoverable after old segments have been deleted. Recovery is tried after every
+/// deletion, because random crashes rarely happen at exactly that moment.
+/// </summary>
 internal static class TrimmedLogRecovers
 {
     public static void Check(SimulatedNode node, ulong clusterId, Action trim)
@@ -14,7 +17,9 @@ internal static class TrimmedLogRecovers
             throw new GuaranteeViolationException(nameof(TrimmedLogRecovers), $"{node.Name} could not restart now: {damage}");
     }
 
-    /// <summary>Recovers a copy, so the run does not change.</summary>
+    /// <summary>
+    /// Runs recovery on a copy of the log, so that the simulation is unaffected. Returns the error message, or null on success.
+    /// </summary>
     private static string? FindDamage(SimulatedNode node, ulong clusterId)
     {
         var files = node.Disk.FilesUnder(node.LogDirectory).ToDictionary(file => file.Path, file => node.Disk.Bytes(file.Path));

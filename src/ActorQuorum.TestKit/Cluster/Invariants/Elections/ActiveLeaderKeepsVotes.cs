@@ -3,16 +3,16 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
 /// <summary>
-/// Dissertation §9.6: a leader never grants a pre-vote, and neither does a node that has heard from its leader within an election
-/// timeout. Otherwise a node with a bad connection could repeatedly depose a healthy leader.
+/// Simulator invariant for leader stickiness (Raft dissertation §9.6): a leader never grants a pre-vote, and neither does a node that has
+/// heard from its leader within an election timeout. Otherwise a node with a bad connection could repeatedly depose a healthy leader.
 /// </summary>
 internal sealed class ActiveLeaderKeepsVotes : ClusterInvariant
 {
     private readonly SortedDictionary<int, (long Term, TimeSpan At)> _lastLeaderContact = [];
 
     /// <summary>
-    /// The number of pre-votes that each node may grant in its current turn. The count is kept per node, because turns of different
-    /// nodes can interleave.
+    /// The number of pre-votes that each node may grant in its current turn (batch of inputs). The count is kept per node, because turns of
+    /// different nodes can interleave.
     /// </summary>
     private readonly SortedDictionary<int, int> _grantable = [];
 

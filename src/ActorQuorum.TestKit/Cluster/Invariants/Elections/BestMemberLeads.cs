@@ -6,18 +6,28 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
-/// <summary>After the faults, the leadership moves to a voter with the highest priority, and stays there.</summary>
+/// <summary>
+/// A liveness check for election priorities, which <see cref="SimulationRun"/> makes after the faults have ended: the leadership must move
+/// to a voter with the highest priority, and stay there.
+/// </summary>
 internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int> priorityOf)
 {
-    /// <summary>More than the hold after a hand-over, and the longest wait for a member that has failed to take over.</summary>
+    /// <summary>
+    /// The time limit. It exceeds the hold period after a leadership transfer, and the longest backoff after a failed transfer.
+    /// </summary>
     private const double WithinSeconds = 300;
 
-    /// <summary>Twice the time for which a member must be ready before it gets the leadership.</summary>
+    /// <summary>
+    /// How many election timeouts the leadership must remain stable: twice the time for which a member must be healthy before it receives
+    /// the leadership.
+    /// </summary>
     private const int StableTimeouts = 20;
 
     private static readonly ReadOnlyMemory<byte> s_noChange = Command.Encode(CommandKind.Txn, new TxnRequest());
 
-    /// <summary>A member with little disk space does not ask for the leadership.</summary>
+    /// <summary>
+    /// The highest priority among the voters. Members that are low on disk space are excluded, because they do not request the leadership.
+    /// </summary>
     private int Highest => cluster.Members
         .Where(node => cluster.Voters.Contains(node.Name) && node.Actors!.View.DiskSpace == DiskSpace.Enough)
         .Select(node => priorityOf(node.Name)).DefaultIfEmpty().Max();
@@ -30,7 +40,7 @@ internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int
         {
             if (cluster.Now > deadline) throw Violation($"no voter with priority {Highest} leads after {WithinSeconds} s");
 
-            // Only a fast write shows that a slow disk has recovered, and the clients have stopped.
+            // The clients have stopped, so send a no-op write: a node notices that its slow disk has recovered only when a write is fast.
             if (cluster.Leader is { } writer && cluster.Members.Any(node => node.Core.SlowDisk is not null))
                 cluster.Send(writer, RequestKind.Command, Consistency.Linearizable, s_noChange);
         }
@@ -38,7 +48,7 @@ internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int
         var leader = cluster.RunUntilLeader();
         var term = leader.Term;
 
-        // A leader keeps a role that was handed to it for a while anyway.
+        // Also wait out the hold period, during which a leader keeps a transferred leadership regardless of priorities.
         cluster.RunFor(LeaderFitness.HandOverHold + (leader.ElectionTimeout * StableTimeouts));
         if (cluster.Leader?.Term != term) throw Violation($"{leader.Name} has the highest priority, but has lost the leadership");
     }

@@ -4,9 +4,9 @@ using ActorQuorum.TestKit.Invariants;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
 /// <summary>
-/// Raft §5.2: a leader has received the votes of a majority in its term. Its own vote counts only after it is durable. In a joint
-/// configuration, it needs a majority of both the old and the new voters (§6). A vote counts only if it came from the data
-/// directory that the leader's configuration names.
+/// Simulator invariant (Raft §5.2): a leader has received the votes of a majority in its term. Its own vote counts only after it is
+/// durable. In a joint configuration, it needs a majority of both the old and the new voters (§6). A vote counts only if the voter's
+/// incarnation (data directory ID) is the one in the leader's configuration.
 /// </summary>
 internal sealed class ElectedByMajority(CoverageCounts coverage) : ClusterInvariant
 {

@@ -3,8 +3,8 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
 /// <summary>
-/// Raft §5.1: a node that gets an answer with a higher term adopts that term, so a leader steps down. Only answers from removed members are
-/// ignored (dissertation §4.2.3).
+/// Simulator invariant (Raft §5.1): a node that receives a reply with a higher term adopts that term, so a leader steps down. Only replies
+/// from removed members are ignored (dissertation §4.2.3).
 /// </summary>
 internal sealed class HigherTermIsAdopted : ClusterInvariant
 {

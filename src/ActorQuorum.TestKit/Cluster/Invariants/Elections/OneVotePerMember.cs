@@ -4,9 +4,13 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
 /// <summary>
-/// A member has one vote per term, however often its data directory is replaced (docs/internals/protocols.md, "Identity"). A new directory
-/// has no vote in the term in which it is accepted. An old directory has none once its log shows that it was replaced.
+/// Simulator invariant: a member votes at most once per term, even if its data directory, which stores the vote, is replaced.
 /// </summary>
+/// <remarks>
+/// A member with a new directory must not vote in the term in which the cluster accepts that directory, because it may already have voted
+/// with the lost one. A member that was restored from a stale copy must not vote once its log shows that the cluster has registered a newer
+/// directory. See "Identity" in docs/internals/protocols.md.
+/// </remarks>
 internal sealed class OneVotePerMember : ClusterInvariant
 {
     private readonly SortedSet<int> _awaitingAcceptance = [];
@@ -18,7 +22,7 @@ internal sealed class OneVotePerMember : ClusterInvariant
 
     public override void Started(SimulatedNode node, DurableState recovered)
     {
-        // An old copy is not a new directory, even if it was copied before the cluster was founded.
+        // A restored stale copy does not count as a new directory, even if it was copied before the cluster was bootstrapped.
         if (recovered.State.Proven || node.IsOnOldCopy) _awaitingAcceptance.Remove(node.Number);
     }
 

@@ -3,8 +3,8 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
 /// <summary>
-/// A member that cannot campaign forgets a silent leader. Otherwise it would keep refusing connections from a new leader that it does
-/// not know yet.
+/// Simulator invariant: a follower that cannot start elections, such as a learner, still clears its known leader when that leader stops
+/// sending messages. Otherwise it would keep rejecting connections from a new leader that is not in its configuration yet.
 /// </summary>
 internal sealed class SilentLeaderIsForgotten : ClusterInvariant
 {

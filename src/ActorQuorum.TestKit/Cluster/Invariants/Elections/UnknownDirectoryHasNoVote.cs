@@ -3,8 +3,9 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
 /// <summary>
-/// A member neither votes nor claims to count toward a quorum until the cluster has registered its data directory
-/// (docs/internals/protocols.md).
+/// Simulator invariant: a member neither votes nor claims to count toward a quorum until the cluster has registered its data directory,
+/// which the <c>Proven</c> flag on its disk records. This keeps a member that has lost its disk from contradicting its earlier votes and
+/// acknowledgements.
 /// </summary>
 internal sealed class UnknownDirectoryHasNoVote : ClusterInvariant
 {

@@ -5,14 +5,14 @@ using ActorQuorum.TestKit.Invariants;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Members;
 
 /// <summary>
-/// A cluster's committed entries. A solo cluster inherits the first <paramref name="InheritedCount"/> entries from the original
-/// cluster. For the original cluster, the count is <see cref="int.MaxValue"/>.
+/// A cluster's committed entries. A solo cluster (one that was forced from a single node's data) inherits the first
+/// <paramref name="InheritedCount"/> entries from the original cluster. For the original cluster, the count is <see cref="int.MaxValue"/>.
 /// </summary>
 internal sealed record ClusterHistory(CommittedIsDurable Committed, int InheritedCount = int.MaxValue);
 
 /// <summary>
-/// Entries of one cluster never reach another. After a node has gone solo, the two logs never have the same command at the
-/// same index. The network checks separately that no messages pass between the clusters.
+/// Simulator invariant: entries of one cluster never reach another. After a node has left to form its own cluster, the two clusters never
+/// commit the same new command at the same index. The simulated network checks separately that no messages pass between them.
 /// </summary>
 internal sealed class ClustersStaySeparate(IReadOnlyList<ClusterHistory> all, ClusterHistory own) : ClusterInvariant
 {

@@ -7,9 +7,16 @@ using ActorQuorum.TestKit.Invariants;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Members;
 
 /// <summary>
-/// A leader raises the feature level only if every voter has run a release that supports it. It appends a command only after the
-/// level of that command is committed. A node is too old only for a level that a leader has appended.
+/// Simulator invariant for rolling upgrades. The <i>feature level</i> is the cluster-wide version that determines which commands may be
+/// used, like etcd's cluster version.
 /// </summary>
+/// <remarks>
+/// <list type="bullet">
+/// <item>A leader raises the level only if every voter has run a release that supports it.</item>
+/// <item>A leader appends a command only after the level that the command needs is committed.</item>
+/// <item>A node stops as too old only because of a level that some leader has appended.</item>
+/// </list>
+/// </remarks>
 internal sealed class FeaturesWaitForAll(IReadOnlyList<SimulatedNode> nodes, CommittedIsDurable committed, CoverageCounts coverage)
     : ClusterInvariant
 {

@@ -5,8 +5,9 @@ using ActorQuorum.TestKit.Disk;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Members;
 
 /// <summary>
-/// A node that goes solo keeps all its durable entries, and therefore everything that it acknowledged or applied. It gets a new
-/// cluster id and a term higher than any that it has seen.
+/// Simulator invariant for the <c>solo</c> command, which turns one node into a new single-node cluster, like etcd's
+/// <c>--force-new-cluster</c>. The node must keep all its durable entries, and therefore everything that it acknowledged or applied. It
+/// must also get a new cluster ID and a term higher than any that it has seen.
 /// </summary>
 /// <param name="recordedLog">The record of what was written to the node's log before it went solo.</param>
 /// <param name="snapshot">The node's newest snapshot at that time.</param>

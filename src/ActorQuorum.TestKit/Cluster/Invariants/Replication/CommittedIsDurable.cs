@@ -5,10 +5,13 @@ using ActorQuorum.TestKit.Invariants;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 /// <summary>
-/// A newly committed entry is durable on a majority of disks, or on both majorities in a joint configuration. The check uses the
-/// simulator's own record of the disks. A lost disk still counts until its node can vote again, because the node may have
-/// acknowledged the entry before it lost the disk.
+/// Simulator invariant: a newly committed entry is durable on a majority of disks, or on both majorities in a joint configuration. This
+/// class also keeps the list of all committed entries, which other invariants use as their reference.
 /// </summary>
+/// <remarks>
+/// The check uses the simulator's own record of the disks. A lost disk still counts until its node can vote again, because the node may
+/// have acknowledged the entry before it lost the disk.
+/// </remarks>
 internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IReadOnlyList<(Entry Entry, long InTerm)> history)
     : ClusterInvariant
 {

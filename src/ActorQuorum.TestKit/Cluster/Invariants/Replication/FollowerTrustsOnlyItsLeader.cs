@@ -3,8 +3,9 @@ using ActorQuorum.Core.Raft.Turns;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 /// <summary>
-/// Raft §5.3: a follower considers an uncommitted entry verified only if the leader of its current term has sent that entry or a later one.
-/// Entries from an earlier leader do not count.
+/// Simulator invariant (Raft §5.3): a follower's <c>VerifiedIndex</c>, up to which it knows that its log matches the leader's, covers an
+/// uncommitted entry only if the leader of the current term has sent that entry or a later one. Entries from an earlier leader do not
+/// count.
 /// </summary>
 internal sealed class FollowerTrustsOnlyItsLeader : ClusterInvariant
 {

@@ -2,7 +2,10 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
-/// <summary>A member withdraws only after a fault has changed some member's memory.</summary>
+/// <summary>
+/// Simulator invariant: a member stops serving because its state has diverged from the others only if an injected fault has corrupted some
+/// member's memory. Without this check, automatic repair would hide a bug that makes replicas diverge.
+/// </summary>
 internal sealed class OnlyDamageIsRepaired(IReadOnlyList<SimulatedNode> nodes, CoverageCounts coverage) : ClusterInvariant
 {
     private readonly HashSet<SimulatedNode> _repairing = [];

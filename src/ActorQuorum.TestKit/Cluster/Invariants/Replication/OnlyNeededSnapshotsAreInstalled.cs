@@ -4,10 +4,13 @@ using ActorQuorum.TestKit.Invariants;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 /// <summary>
-/// Raft figure 13: a follower installs a snapshot only if the leader of its term sent it, and only if its log lacks the snapshot's last
-/// entry. Otherwise it could discard entries that it has acknowledged. The exceptions are a follower that a damaged value blocks,
-/// one that repairs its state, and one that would have to execute a processor's command again.
+/// Simulator invariant (Raft figure 13): a follower installs a snapshot only if the leader of its term sent it, and only if its log lacks
+/// the snapshot's last entry. Otherwise it could discard entries that it has acknowledged.
 /// </summary>
+/// <remarks>
+/// A follower that has the entry may still install the snapshot in three cases: a corrupt value keeps it from applying entries, it is
+/// replacing a diverged state, or it would otherwise have to re-execute a command of a processor (a user's command handler).
+/// </remarks>
 internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) : ClusterInvariant
 {
     private readonly SortedSet<int> _receivedUnneeded = [];

@@ -10,11 +10,13 @@ using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
-/// <summary>
-/// Raft §7: a snapshot is equivalent to the log that it replaces. Every new snapshot is read back and compared with a store built
-/// by replaying the committed entries. The snapshot's configuration, including any outgoing voters, must also match the log.
-/// A snapshot with references is read in both of its forms, and again after each restart: all its values must survive a crash.
-/// </summary>
+/// <summary>Simulator invariant (Raft §7): a snapshot is equivalent to the log that it replaces.</summary>
+/// <remarks>
+/// Every new snapshot is read back and compared with a model store that is built by replaying the committed entries. The snapshot's
+/// configuration, including any outgoing voters, must also match the log. A snapshot that refers to value files instead of containing the
+/// values is checked both as stored and in the self-contained form that is sent to followers. It is checked again after each restart,
+/// because all its values must survive a crash.
+/// </remarks>
 internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCounts coverage) : ClusterInvariant
 {
     private readonly SortedDictionary<int, SnapshotFile> _seen = [];
@@ -23,8 +25,8 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     private readonly SortedDictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// The last index that a solo node inherited. A snapshot at this index contains the single-node configuration, which is not in
-    /// the log, so its metadata is not checked.
+    /// The last index that this cluster inherited, if it was forced from a single node's data. A snapshot at this index contains the
+    /// single-node configuration, which is not in the log, so its metadata is not checked.
     /// </summary>
     private readonly long _inheritedIndex = committed.Entries.Count;
 
@@ -32,8 +34,8 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     private SnapshotMetadata _metadata = SnapshotMetadata.None;
 
     /// <summary>
-    /// A run under pressure takes hundreds of large snapshots. With a store of N times this size, a node's every Nth snapshot is read
-    /// back, and each one that it starts from.
+    /// Limits the cost of the check in stress runs, which take hundreds of large snapshots. When a node's store is N times this size, N
+    /// snapshots are skipped between checks. The snapshot from which a node starts is always checked.
     /// </summary>
     public long SampleBytes { get; set; } = long.MaxValue;
 
@@ -83,7 +85,8 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         AddProcessors(node.Builder);
         var expected = ExpectedAt(metadata.Index);
 
-        // A repair first saves the wrong state. This check can undo only the damage of the random faults.
+        // A repair begins by taking a snapshot of the corrupt state. Skip the comparison in that case, unless the corruption is the bit
+        // flip of the random faults, which ReadDigest can undo.
         var savesDamage = node.Actors!.View is { IsStateWrong: true, NeedsOtherState: false }
             && node.ChangedKeys.Any(key => key != DamagedValue.Key);
         foreach (var digest in savesDamage ? [] : ReadDigests(node, snapshot))
@@ -117,7 +120,10 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             "SnapshotKeepsItsValues", $"{snapshot.Path} of {node.Name} refers to a lost value in {values.Files.Describe(location)}");
     }
 
-    /// <summary>A transfer or a backup of a snapshot with a damaged value must fail. It must never carry other bytes.</summary>
+    /// <summary>
+    /// Reads a snapshot that refers to a corrupt value, as a transfer or a backup would. The read may fail, but it must never return wrong
+    /// bytes.
+    /// </summary>
     private string[] ReadDamaged(SimulatedNode node, SnapshotFile snapshot, ValueStore values)
     {
         if (snapshot.References!.Keys is not null) return [];
@@ -147,8 +153,8 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     }
 
     /// <summary>
-    /// Adds a node's processors to the model. A node can apply every entry that its snapshot covers, so the processors of all
-    /// nodes with snapshots suffice to replay the log.
+    /// Adds a node's processors (user command handlers) to the model. A node can apply every entry that its snapshot covers, so the
+    /// processors of all nodes with snapshots suffice to replay the log.
     /// </summary>
     private void AddProcessors(QuorumBuilder builder)
     {
