@@ -7,7 +7,11 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorQuorum.TestKit.Hosting;
 
-/// <summary>Gives the actor system of <c>AddAkka</c> the simulator's threads and clock, after the application has configured it.</summary>
+/// <summary>
+/// Makes the actor system that an application registers with Akka.Hosting's <c>AddAkka</c> run on the simulator's deterministic threads and
+/// virtual clock. <see cref="SimulatedHost"/> calls it to wrap the registrations, so that its overrides apply after the application's own
+/// configuration.
+/// </summary>
 internal static class HostedActors
 {
     public static void Simulate(IServiceCollection services, UserActors actors)

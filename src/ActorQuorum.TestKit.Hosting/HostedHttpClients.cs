@@ -5,7 +5,10 @@ using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.TestKit.Hosting;
 
-/// <summary>Replaces the two real timers of <c>AddHttpClient</c>: the timeout of a client, and the lifetime of its handler.</summary>
+/// <summary>
+/// Removes the two real-time timers of <c>AddHttpClient</c> from a <see cref="SimulatedHost"/>, because they would make a run
+/// nondeterministic. A client's timeout moves to the virtual clock, and handlers never expire.
+/// </summary>
 /// <remarks>The options are public, but they are reached through reflection so that this package needs no further dependency.</remarks>
 internal static class HostedHttpClients
 {
@@ -27,7 +30,7 @@ internal static class HostedHttpClients
         GetList(options, "HttpClientActions").Insert(0, (HttpClient client) => { client.Timeout = s_defaultTimeout; });
         GetList(options, "HttpClientActions").Add((HttpClient client) =>
         {
-            // The default does not apply, because the constructor of a typed client can still switch it off unnoticed.
+            // Do not simulate the default timeout, because a typed client's constructor can still disable it without this code noticing.
             timeout.Value = client.Timeout == s_defaultTimeout ? Timeout.InfiniteTimeSpan : client.Timeout;
             client.Timeout = Timeout.InfiniteTimeSpan;
         });

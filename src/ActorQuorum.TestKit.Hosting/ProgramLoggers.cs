@@ -8,7 +8,10 @@ using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
 namespace ActorQuorum.TestKit.Hosting;
 
-/// <summary>Sends a host's log to the simulation. The host and the leader services report a failed service only there.</summary>
+/// <summary>
+/// The logger factory of a <see cref="SimulatedHost"/>, which writes the application's log to the simulation's trace. It also reports
+/// logged exceptions to the simulation, because the host and ActorQuorum's leader services reveal a failed service only by logging it.
+/// </summary>
 internal sealed class ProgramLoggers(UserProcess process) : ILoggerFactory
 {
     private static readonly string[] s_supervisors = [typeof(LeaderScope).Namespace!, typeof(QuorumConfigurationProvider).Namespace!];

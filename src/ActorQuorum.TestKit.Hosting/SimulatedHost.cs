@@ -10,7 +10,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.TestKit.Hosting;
 
-/// <summary>Builds .NET's default host, and replaces its ties to the real process: signals, clock, log and file watchers.</summary>
+/// <summary>
+/// Runs an application's .NET generic host inside a simulated process (a "program"), for <see cref="SimulatedHostExtensions"/>. It builds
+/// the default host, and replaces everything that depends on the real process: signal handling, clock, logging and file watchers.
+/// </summary>
 internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
 {
     private TimeSpan _startTimeout;
@@ -77,7 +80,9 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
         HostedActors.Simulate(services, program.Process.Actors);
     }
 
-    /// <summary>A process that has not stopped within the host's timeout is killed, as by its supervisor.</summary>
+    /// <summary>
+    /// Stops the host gracefully. If that exceeds the host's shutdown timeout, the process is killed, as a real supervisor would do.
+    /// </summary>
     private async Task StopAndExitAsync(IHost host)
     {
         var process = program.Process;
