@@ -2,7 +2,10 @@ using ActorQuorum.RoleScripting;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>Tracks the components started so far, so that they can be disposed in reverse order if startup fails.</summary>
+/// <summary>
+/// Tracks the components that a <see cref="VotingNode"/> has started so far, so that they can be disposed in reverse order if its startup
+/// fails.
+/// </summary>
 internal sealed class StartedComponents : IAsyncDisposable
 {
     private readonly Stack<object> _parts = new();

@@ -5,7 +5,10 @@ using ActorQuorum.Voting.Discovery;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>The metrics of a voting node (docs/reference/metrics.md).</summary>
+/// <summary>
+/// Publishes the metrics of a node in the broadcast election: its role, its epoch, its peers and its discovery traffic. They are listed in
+/// docs/reference/metrics.md.
+/// </summary>
 internal sealed class VotingInstruments : IDisposable
 {
     private readonly Meter _meter;

@@ -16,7 +16,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>A node that runs in this process and takes part in the broadcast election (docs/start/elect-a-master.md).</summary>
+/// <summary>
+/// A node that runs in this process and takes part in the broadcast election: nodes on one network find each other by UDP broadcast and
+/// elect a <i>master</i>, without a configured member list, a log or a store. Start it with <c>StartAsync</c>, and observe
+/// <see cref="RoleChanges"/>. See docs/start/elect-a-master.md.
+/// </summary>
 public sealed partial class VotingNode : IAsyncDisposable
 {
     private readonly RealEnvironment _environment;
@@ -54,7 +58,7 @@ public sealed partial class VotingNode : IAsyncDisposable
     /// </summary>
     public Task Completion => _completion.Task;
 
-    /// <summary>Completes when no role script is running or queued.</summary>
+    /// <summary>Completes when no role script (a user's command that runs on a role change) is running or queued.</summary>
     internal Task ScriptsEnded => _roles.Idle;
 
     /// <summary>Starts a node. It listens, looks for other nodes and takes part in elections.</summary>

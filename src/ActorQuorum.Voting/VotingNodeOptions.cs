@@ -4,7 +4,9 @@ using Akka.Configuration;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>The settings of a node in the broadcast election. <c>reference.conf</c> explains each default.</summary>
+/// <summary>
+/// The settings of a <see cref="VotingNode"/>, a node in the broadcast election. <c>reference.conf</c> explains each default.
+/// </summary>
 public sealed partial record VotingNodeOptions
 {
     /// <summary>
@@ -45,7 +47,9 @@ public sealed partial record VotingNodeOptions
     /// </summary>
     public TimeSpan MaxPause { get; init; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>The directory that stores the fencing epoch; null to keep it only in memory (<c>node.data-dir</c>).</summary>
+    /// <summary>
+    /// The directory that stores the epoch, the master's fencing token; null to keep the epoch only in memory (<c>node.data-dir</c>).
+    /// </summary>
     public string? DataDirectory { get; init; }
 
     /// <summary>The settings of the election (<c>election.constant</c>).</summary>

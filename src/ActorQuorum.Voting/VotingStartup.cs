@@ -22,13 +22,19 @@ using VotingMetric = ActorQuorum.Configuration.VotingMetric;
 
 namespace ActorQuorum.Voting;
 
-/// <summary>Prepares a node for startup: validates its settings, opens its port, and chooses its name and address.</summary>
+/// <summary>
+/// The startup steps of a <see cref="VotingNode"/> (a node in the broadcast election): validating its settings, opening its port and its
+/// epoch file, and choosing its name and address.
+/// </summary>
 internal static class VotingStartup
 {
     /// <summary>How many more ports are tried if the configured one is in use.</summary>
     private const int PortLimit = 100;
 
-    /// <summary>Hashes the name with a prefix, so that the id differs from that of a Raft cluster with the same name.</summary>
+    /// <summary>
+    /// Derives the cluster ID from the cluster's name. The hash includes a prefix, so that the ID differs from that of a Raft cluster with
+    /// the same name.
+    /// </summary>
     public static ulong GetClusterId(string clusterName) =>
         Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes($"constant\0{clusterName}"))));
 
@@ -68,6 +74,7 @@ internal static class VotingStartup
         }
     }
 
+    /// <summary>Opens the store for the node's epoch: a file in the data directory, or memory if there is none.</summary>
     /// <exception cref="IOException">The data directory cannot be used.</exception>
     public static IEpochStore OpenEpochs(VotingNodeOptions options, IFileSystem files, ulong clusterId) =>
         options.DataDirectory is { } directory ? EpochFile.Open(files, directory, clusterId) : new MemoryEpochStore();

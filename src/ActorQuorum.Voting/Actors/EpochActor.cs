@@ -7,8 +7,9 @@ using Akka.Actor;
 namespace ActorQuorum.Voting.Actors;
 
 /// <summary>
-/// Writes the epochs that this node accepts to disk, one at a time. If several epochs arrive while a write is in progress, only the
-/// newest is written next, because it supersedes the others.
+/// The storage actor of a node in the broadcast election. It writes each epoch (the counterpart of a Raft term) that the node accepts to
+/// disk, and reports to the election actor when it is durable. If several epochs arrive during a write, only the newest is written next,
+/// because it supersedes the others. Writes start in <see cref="EndTurn"/>, which runs after each batch of messages.
 /// </summary>
 internal sealed class EpochActor(ActorHost context, IEpochStore epochs, IDiskThread disk, int turnLimit)
     : TurnActor(context, turnLimit)

@@ -10,7 +10,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>The four actors of a node in the constant election, used both in production and in the simulator.</summary>
+/// <summary>
+/// Creates and holds the four actors of a node in the broadcast election, both in production and in the simulator: the node actor
+/// (discovery), the election actor (the protocol), the storage actor (epochs) and the clock actor (ticks).
+/// </summary>
 internal sealed class VotingActors
 {
     private readonly ActorHost _context;
@@ -98,7 +101,10 @@ internal sealed record VotingSetup
     public required Action<VotingStop> Stopped { get; init; }
 }
 
-/// <summary>Translates role changes for the role scripts. The class is stateful and must receive every change in order.</summary>
+/// <summary>
+/// Translates role changes for the <i>role scripts</i>, the user's commands that run when the node becomes master or stops being master.
+/// The class is stateful and must receive every change in order.
+/// </summary>
 internal sealed class VotingScripts
 {
     private Fence _tenureStart;

@@ -10,9 +10,13 @@ using Akka.Actor;
 namespace ActorQuorum.Voting.Actors;
 
 /// <summary>
-/// Passes inputs to the core of the constant election, and carries out its effects once per turn. Connection events go directly to this
-/// actor, because the core must learn of a peer before it handles that peer's first message.
+/// Hosts the state machine of the broadcast election (<see cref="VotingCore"/>). It passes each message to the state machine, and after
+/// each <i>turn</i> (a batch of mailbox messages) carries out the resulting effects: storing the epoch, publishing role changes and sending
+/// messages.
 /// </summary>
+/// <remarks>
+/// Connection events go directly to this actor, because the state machine must learn of a peer before it handles that peer's first message.
+/// </remarks>
 internal sealed class VotingElectionActor(ActorHost context, VotingCore core, IPeers peers, VotingView view, VotingLog log, int turnLimit)
     : TurnActor(context, turnLimit)
 {

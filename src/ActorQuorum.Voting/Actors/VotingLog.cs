@@ -8,8 +8,8 @@ using CoreChange = ActorQuorum.Core.Voting.VotingRoleChange;
 namespace ActorQuorum.Voting.Actors;
 
 /// <summary>
-/// Logs the events of a broadcast election (docs/reference/broadcast-election.md). Each line contains this node's name.
-/// Refusals are throttled, because a refused node keeps retrying.
+/// Logs the events of a broadcast election, each with this node's name. Rejections of other nodes are rate limited, because a rejected node
+/// keeps retrying. The lines are listed in docs/reference/broadcast-election.md.
 /// </summary>
 internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttle)
 {
@@ -86,7 +86,7 @@ internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttl
                 self, stop.Text.StartsWith("It ", StringComparison.Ordinal) ? stop.Text[3..] : $"is stopping: {stop.Text}");
     }
 
-    /// <summary>Name conflicts are throttled per name, and other refusals per reason.</summary>
+    /// <summary>Returns the key for rate limiting: name conflicts are limited per name, and other rejections per reason.</summary>
     private static string GetThrottleKey(MemberRefused refused) =>
         refused.Why == RefusalReason.NameTaken ? $"name {refused.Member.Name}" : $"{refused.Why}";
 

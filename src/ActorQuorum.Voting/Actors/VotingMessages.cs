@@ -3,7 +3,10 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>A message for the <see cref="VotingNodeActor"/>, which also handles <see cref="ActorQuorum.Actors.NodeTick"/>.</summary>
+/// <summary>
+/// The base type of the local messages for the <see cref="VotingNodeActor"/>, which runs discovery for the broadcast election. That actor
+/// also handles <see cref="ActorQuorum.Actors.NodeTick"/>.
+/// </summary>
 internal abstract record VotingNodeMessage;
 
 /// <summary>Another node announced itself by broadcast.</summary>
@@ -18,6 +21,7 @@ internal sealed record AnnounceSoon : VotingNodeMessage
 /// <summary>This node has left the election, and its last messages were sent.</summary>
 internal sealed record ElectionEnded(VotingStop Stop) : VotingNodeMessage;
 
+/// <summary>The base type of the messages for the <see cref="EpochActor"/>, which makes this node's epoch durable.</summary>
 internal abstract record EpochMessage;
 
 internal sealed record SaveEpoch(PersistEpoch Persist) : EpochMessage;

@@ -6,7 +6,10 @@ using Akka.Actor;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>Discovers other nodes by broadcast, and stops this node when it leaves the election.</summary>
+/// <summary>
+/// The actor that runs peer discovery for a node in the broadcast election. It broadcasts this node's announcements on schedule, and passes
+/// discovered nodes to the election actor. It also stops the node when the node leaves the election.
+/// </summary>
 internal sealed class VotingNodeActor(
     ActorHost context, VotingView view, PeerDiscovery? discovery, AnnouncementSchedule schedule,
     Action<VotingStop> stopped, int turnLimit)

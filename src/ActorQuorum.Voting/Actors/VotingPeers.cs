@@ -4,11 +4,13 @@ using ActorQuorum.Remoting;
 namespace ActorQuorum.Voting.Actors;
 
 /// <summary>
-/// Connection settings for the constant election. A node starts without known peers, so it accepts any node with the same cluster id.
+/// The transport settings for the broadcast election. A node starts without known peers, so it accepts any node with the same cluster ID.
 /// </summary>
 internal static class VotingPeers
 {
-    /// <summary>The maximum size of a message. It has room for a roster with the maximum number of members and the longest names.</summary>
+    /// <summary>
+    /// The maximum size of a message. It is large enough for a member list with the maximum number of members and the longest names.
+    /// </summary>
     public const int FrameSizeBytes = 2 << 20;
 
     /// <summary>The minimum interval between identical warnings about a node.</summary>

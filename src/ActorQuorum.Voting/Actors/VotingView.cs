@@ -8,7 +8,10 @@ using CoreRole = ActorQuorum.Core.Voting.VotingRole;
 
 namespace ActorQuorum.Voting.Actors;
 
-/// <summary>A voting node's view of itself and its peers. The VotingElectionActor writes it, and any thread can read it.</summary>
+/// <summary>
+/// The thread-safe, published state of a node in the broadcast election. The election actor writes it, and <see cref="VotingNode"/> serves
+/// its status and its stream of role changes from it.
+/// </summary>
 internal sealed class VotingView
 {
     /// <summary>Limits both the unread changes per listener and the list of departed nodes.</summary>
@@ -56,7 +59,9 @@ internal sealed class VotingView
         }
     }
 
-    /// <summary>Updates the list of nodes that left. The core forgets them after a while, but operators still want to see them.</summary>
+    /// <summary>
+    /// Updates the list of nodes that left gracefully. The state machine forgets them after a while, but operators still want to see them.
+    /// </summary>
     public void Update(VotingEvent votingEvent)
     {
         var dispatched = votingEvent switch

@@ -6,10 +6,10 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Voting.Discovery;
 
-/// <summary>The result of reading a datagram.</summary>
+/// <summary>The result of decoding and validating a discovery datagram.</summary>
 internal enum AnnouncementVerdict
 {
-    /// <summary>Another node of this cluster has announced itself.</summary>
+    /// <summary>The datagram is accepted: another node of this cluster has announced itself.</summary>
     Taken,
 
     /// <summary>This node received its own broadcast.</summary>
@@ -28,10 +28,15 @@ internal enum AnnouncementVerdict
     Unreachable,
 }
 
-/// <summary>Encodes and decodes discovery datagrams. Each contains one <see cref="Announcement"/>, defined in peer.proto.</summary>
+/// <summary>
+/// Encodes and decodes the UDP datagrams with which the nodes of a broadcast election discover each other. Each contains one
+/// <see cref="Announcement"/>, defined in peer.proto.
+/// </summary>
 internal static class AnnouncementCodec
 {
-    /// <summary>The maximum size of a datagram. It has room for the longest name and host, and fits into one Ethernet frame.</summary>
+    /// <summary>
+    /// The maximum size of a datagram. It is large enough for the longest name and host, and fits into one Ethernet frame.
+    /// </summary>
     public const int LimitBytes = 1400;
 
     public static byte[] Encode(ulong clusterId, VotingMember self) => new Announcement

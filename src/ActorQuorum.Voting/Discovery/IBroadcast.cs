@@ -2,7 +2,9 @@ using System.Net;
 
 namespace ActorQuorum.Voting.Discovery;
 
-/// <summary>Sends datagrams to all nodes on a real or simulated network. Datagrams can be lost or duplicated.</summary>
+/// <summary>
+/// The transport of peer discovery: sends datagrams to all nodes on a real or simulated network. Datagrams can be lost or duplicated.
+/// </summary>
 internal interface IBroadcast : IAsyncDisposable
 {
     /// <summary>Starts receiving datagrams.</summary>

@@ -6,7 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Voting.Discovery;
 
 /// <summary>
-/// Announces this node by broadcast, and receives other nodes' announcements. The VotingNodeActor decides when to announce.
+/// Peer discovery for the broadcast election: announces this node by broadcast, and receives and validates other nodes' announcements. The
+/// VotingNodeActor decides when to announce.
 /// </summary>
 internal sealed class PeerDiscovery(IBroadcast broadcast, ulong clusterId, VotingMember self, ILogger logger, LogThrottle throttle)
     : IAsyncDisposable
@@ -110,7 +111,7 @@ internal sealed class AnnouncementSchedule(TimeSpan firstPause, TimeSpan maxPaus
     }
 }
 
-/// <summary>Counts announcements. Any thread can read the counters.</summary>
+/// <summary>Counts sent, received and dropped announcements for the node's metrics. Any thread can read the counters.</summary>
 internal sealed class DiscoveryCounters
 {
     private readonly long[] _received = new long[Enum.GetValues<AnnouncementVerdict>().Length];

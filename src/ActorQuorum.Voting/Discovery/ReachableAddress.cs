@@ -4,7 +4,10 @@ using System.Net.Sockets;
 
 namespace ActorQuorum.Voting.Discovery;
 
-/// <summary>Finds the address at which other nodes can reach this node.</summary>
+/// <summary>
+/// Address helpers for peer discovery: finds the local address that this node should advertise, and checks whether another node's
+/// advertised address is usable.
+/// </summary>
 internal static class ReachableAddress
 {
     /// <summary>

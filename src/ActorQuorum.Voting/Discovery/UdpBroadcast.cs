@@ -6,7 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Voting.Discovery;
 
 /// <summary>
-/// Broadcasts over UDP and IPv4. Several nodes on one machine can share the port, and each of them receives all datagrams.
+/// Sends and receives the discovery datagrams of the broadcast election over UDP and IPv4. Several nodes on one machine can share the port,
+/// and each of them receives all datagrams.
 /// </summary>
 internal sealed class UdpBroadcast(IPEndPoint target, TimeProvider time, ILogger logger, LogThrottle throttle) : IBroadcast
 {

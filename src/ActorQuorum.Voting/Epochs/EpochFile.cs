@@ -7,8 +7,9 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Voting.Epochs;
 
 /// <summary>
-/// Stores the epoch in a small, human-readable file in the node's data directory. The file is replaced by an atomic rename, so a crash
-/// leaves either the old or the new version intact.
+/// Stores the latest epoch that a node of the broadcast election has accepted (the counterpart of Raft's durable term), so that fencing
+/// tokens keep increasing across restarts. It uses a small, checksummed text file in the data directory. The file is replaced by an atomic
+/// rename, so a crash leaves either the old or the new version intact.
 /// </summary>
 internal sealed class EpochFile : IEpochStore
 {
@@ -37,7 +38,7 @@ internal sealed class EpochFile : IEpochStore
 
     /// <summary>Opens the data directory, or creates it.</summary>
     /// <exception cref="DataDirectoryException">
-    /// The directory is in use by another process, belongs to another cluster, or contains a damaged epoch file.
+    /// The directory is in use by another process, belongs to another cluster, or contains a corrupt epoch file.
     /// </exception>
     /// <exception cref="NewerFormatException">A newer version wrote the epoch file.</exception>
     public static EpochFile Open(IFileSystem files, string directory, ulong clusterId)
@@ -62,6 +63,8 @@ internal sealed class EpochFile : IEpochStore
     {
         if (_hasFailed)
             throw new IOException($"The node no longer writes to the data directory {_directory}, because an earlier write failed.");
+
+        // Set the flag in advance, so that it stays set if the write throws.
         _hasFailed = true;
         SegmentFile.WriteAtomically(_files, _directory, Name, Encoding.UTF8.GetBytes(ToText(epoch))).Dispose();
         Current = epoch;

@@ -2,7 +2,9 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Voting.Epochs;
 
-/// <summary>Stores the epoch in memory, for a node without a data directory.</summary>
+/// <summary>
+/// Keeps the broadcast election's epoch only in memory, for a node without a data directory. The epoch is lost when the node restarts.
+/// </summary>
 internal sealed class MemoryEpochStore : IEpochStore
 {
     public VotingEpoch Current { get; private set; }
