@@ -4,7 +4,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Properties;
 
-/// <content>Membership changes, new nodes and snapshots.</content>
+// Membership changes, new nodes and snapshots.
 internal sealed partial class Schedule
 {
     private const int MaxNodes = 6;

@@ -3,10 +3,8 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.TraceRunner;
 
-/// <content>
-/// The commands that move a node between clusters. A core does not know its cluster id, so the interpreter drops messages between
-/// clusters, as the real transport does.
-/// </content>
+// The commands that move a node between clusters. A core does not know its cluster id, so the interpreter drops messages between clusters,
+// as the real transport does.
 internal sealed partial class TraceInterpreter
 {
     /// <summary>

@@ -4,7 +4,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.TraceRunner;
 
-/// <content>One method for each command. traces/README.md describes them, and a test checks that none is missing there.</content>
+// One method for each command. traces/README.md describes them, and a test checks that none is missing there.
 internal sealed partial class TraceInterpreter
 {
     private static readonly TimeSpan MaxTime = TimeSpan.FromSeconds(60);

@@ -6,7 +6,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.TraceRunner;
 
-/// <content>Commands for members and snapshots.</content>
+// Commands for members and snapshots.
 internal sealed partial class TraceInterpreter
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);

@@ -4,7 +4,7 @@ using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Configuration;
 
-/// <content>The errors for unknown keys, invalid values and missing files.</content>
+// The errors for unknown keys, invalid values and missing files.
 public sealed partial class NodeOptionsReaderTests
 {
     [Theory]

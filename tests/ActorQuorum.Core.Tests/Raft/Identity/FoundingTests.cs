@@ -5,7 +5,7 @@ using ActorQuorum.Core.Tests.Harness;
 namespace ActorQuorum.Core.Tests.Raft.Identity;
 
 /// <summary>
-/// The first start of a cluster (docs/internals/protocols.md, "Founding a cluster"). A member does not vote until it knows the incarnation
+/// The first start of a cluster (docs/internals/protocols.md, "Bootstrapping a cluster"). A member does not vote until it knows the incarnation
 /// of every founder.
 /// </summary>
 [Trait("Row", "RN-5")]
